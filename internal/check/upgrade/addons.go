@@ -18,8 +18,8 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// foundDNS reports if an adopted CoreDNS will not be upgraded.
-func (l *checker) foundDNS(ctx context.Context, on model.HostID) error {
+// adoptedDNS reports if an adopted CoreDNS will not be upgraded.
+func (l *checker) adoptedDNS(ctx context.Context, on model.HostID) error {
 	if l.ob.Goal.File.Spec.Adopted.PinsDNS() {
 		l.note(finding.Note, "coredns", "upgrade it manually if you want to",
 			"CoreDNS keeps its version, because spec.adopted.dnsImage has a tag")

@@ -22,8 +22,8 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-// found checks the settings that are on the hosts rather than in the cluster file: static pod manifests and adopted units.
-func (l *checker) found() {
+// hostSettings checks the settings that are on the hosts rather than in the cluster file: static pod manifests and adopted units.
+func (l *checker) hostSettings() {
 	for _, id := range l.ob.Goal.IDs() {
 		for v, want := range l.ob.Goal.Hosts[id].Services {
 			v := model.Component(v)
@@ -109,7 +109,7 @@ func (l *checker) unit(id model.HostID, v model.Component, is service.State) {
 				"snapshot status, so backup scripts that use them fail")
 	}
 	if len(is.Argv) == 0 || yaml.Unmarshal([]byte(is.Config), &config) != nil {
-		l.unless("flags", fmt.Errorf("the settings of %s on %s could not be read", v, id))
+		l.warnIfFailed("flags", fmt.Errorf("the settings of %s on %s could not be read", v, id))
 		return
 	}
 	flags, f := edit.ReadArguments(is.Argv[1:]), l.ob.Facts[id]
@@ -127,8 +127,8 @@ func (l *checker) unit(id model.HostID, v model.Component, is service.State) {
 	}
 }
 
-// foundProxy checks the kube-proxy of an adopted kubeadm cluster.
-func (l *checker) foundProxy(ctx context.Context, on model.HostID) error {
+// adoptedProxy checks the kube-proxy of an adopted kubeadm cluster.
+func (l *checker) adoptedProxy(ctx context.Context, on model.HostID) error {
 	var set appsv1.DaemonSet
 	var text struct{ Data map[string]string }
 	var config map[string]any

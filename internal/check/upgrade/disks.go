@@ -27,7 +27,7 @@ func (l *checker) disks(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute) // an unresponsive host causes a warning instead of stalling the plan
 	defer cancel()
 	ids := l.ob.LoggedIn()
-	said, errs := make([]string, len(ids)), make([]error, len(ids))
+	outputs, errs := make([]string, len(ids)), make([]error, len(ids))
 	host.Each(ids, func(i int, id model.HostID) {
 		script, h := "", l.On(id)
 		if release.Series(l.ob.Etcd.Status[id].Version) == "3.5" && release.Minor(l.etcd) > 5 {
@@ -39,12 +39,12 @@ func (l *checker) disks(ctx context.Context) {
 		if script != "" && h != nil && l.ob.Have.At(id).Up() {
 			var r host.Result
 			r, errs[i] = h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", l.ob.Goal.LayoutOn(id).Script(script)}})
-			said[i] = string(r.Stdout)
+			outputs[i] = string(r.Stdout)
 		}
 	})
 	for i, id := range ids {
-		l.unless("hosts", errs[i])
-		for line := range strings.Lines(said[i]) {
+		l.warnIfFailed("hosts", errs[i])
+		for line := range strings.Lines(outputs[i]) {
 			switch what, file, _ := strings.Cut(strings.TrimSpace(line), " "); what {
 			case "v2":
 				l.note(finding.Error, "etcd", "migrate and delete these keys, or pin etcd 3.5 in artifacts.versions",

@@ -48,11 +48,11 @@ func (l *checker) hashes(ctx context.Context, voters []model.HostID, revision in
 		}
 	}
 	for i, h := range hashes {
-		l.unless("etcd", errs[i])
+		l.warnIfFailed("etcd", errs[i])
 		for j, other := range hashes[:i] {
-			alike := errs[i] == nil && errs[j] == nil && h.Compacted == other.Compacted &&
+			canCompare := errs[i] == nil && errs[j] == nil && h.Compacted == other.Compacted &&
 				l.ob.Etcd.Status[voters[i]].Version == l.ob.Etcd.Status[voters[j]].Version
-			if alike && h.Sum != other.Sum {
+			if canCompare && h.Sum != other.Sum {
 				l.note(finding.Error, "etcd", "save a snapshot, then replace the host that differs from the others",
 					"the etcd members on %s and %s hold different data at revision %d", voters[j], voters[i], revision)
 			}

@@ -35,7 +35,7 @@ func PlannedDrains(ctx context.Context, ob *observe.Observation, p *plan.Plan, f
 	})
 	volumes := sync.OnceValue(func() []corev1.PersistentVolume {
 		all, err := list[corev1.PersistentVolume](ctx, l, serving[0], "/api/v1/persistentvolumes")
-		l.unless("volumes", err)
+		l.warnIfFailed("volumes", err)
 		return all
 	})
 	var removed []corev1.Pod
@@ -62,7 +62,7 @@ func PlannedDrains(ctx context.Context, ob *observe.Observation, p *plan.Plan, f
 	if err == nil && len(removed) > 0 {
 		err = l.evictions(ctx, serving[0], removed)
 	}
-	l.unless(DrainCheck, err)
+	l.warnIfFailed(DrainCheck, err)
 	for _, f := range l.Findings {
 		if f.Blocks(nil) && !force {
 			p.Blocked = append(p.Blocked, plan.Refused{Step: removal, Err: errors.New(f.Summary())})
@@ -146,9 +146,9 @@ func rejects(ob *observe.Observation, c model.Cluster, id model.HostID, p corev1
 		}
 	}
 	for _, t := range taints {
-		judged := t.Key == corev1.TaintNodeUnschedulable || t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
+		transient := t.Key == corev1.TaintNodeUnschedulable || t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
 		tolerates := func(by corev1.Toleration) bool { return by.ToleratesTaint(klog.Background(), &t, true) }
-		if !judged && t.Effect != corev1.TaintEffectPreferNoSchedule && !slices.ContainsFunc(p.Spec.Tolerations, tolerates) {
+		if !transient && t.Effect != corev1.TaintEffectPreferNoSchedule && !slices.ContainsFunc(p.Spec.Tolerations, tolerates) {
 			return "has the taint " + t.ToString()
 		}
 	}

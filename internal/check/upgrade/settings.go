@@ -59,19 +59,19 @@ func listedName(item string) string {
 	return strings.Join(parts[:min(2, len(parts))], "/")
 }
 
-func (l *checker) flags(at place, program string, args map[string]spec.Values, known []string) {
+func (l *checker) flags(at place, binary string, args map[string]spec.Values, known []string) {
 	to := l.To
-	if program == "etcd" {
+	if binary == "etcd" {
 		to = l.etcd
 	}
 	for _, flag := range slices.Sorted(maps.Keys(args)) {
-		if len(args[flag]) > 0 && (release.Lost(program, to, flag) || len(known) > 0 && !slices.Contains(known, flag)) {
-			l.note(finding.Error, "flags", "remove it from "+at(flag), "%s %s has no flag --%s", program, to, flag)
+		if len(args[flag]) > 0 && (release.Lost(binary, to, flag) || len(known) > 0 && !slices.Contains(known, flag)) {
+			l.note(finding.Error, "flags", "remove it from "+at(flag), "%s %s has no flag --%s", binary, to, flag)
 		}
-		if of, names := nameLists[program+" "+flag]; names {
+		if of, names := nameLists[binary+" "+flag]; names {
 			for item := range strings.SplitSeq(strings.Join(args[flag], ","), ",") {
 				if name := listedName(item); release.Dropped(of.kind, name, to) {
-					l.note(finding.Error, "flags", "remove it from "+flag+" in "+at(flag), "%s %s has no %s %s", program, to, of.noun, name)
+					l.note(finding.Error, "flags", "remove it from "+flag+" in "+at(flag), "%s %s has no %s %s", binary, to, of.noun, name)
 				}
 			}
 		}

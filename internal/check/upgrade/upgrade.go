@@ -63,8 +63,8 @@ func Run(ctx context.Context, ob *observe.Observation, to release.Target, from S
 	l := checker{Report{From: ob.Versions(model.APIServer), To: to.Kubernetes}, from, to.Etcd, ob}
 	l.versions()
 	l.settings()
-	l.found()
-	l.below()
+	l.hostSettings()
+	l.prerequisites()
 	l.docker()
 	l.overrides()
 	l.health()
@@ -72,24 +72,24 @@ func Run(ctx context.Context, ob *observe.Observation, to release.Target, from S
 	l.disks(ctx)
 	l.Findings = append(l.Findings, pulls(ctx, ob, l.To, l.On)...)
 	if serving := ob.Have.Serving(); len(serving) > 0 {
-		l.unless("drains", l.drains(ctx, serving[0]))
-		l.unless("runtimes", l.runtimes(ctx, serving[0]))
+		l.warnIfFailed("drains", l.drains(ctx, serving[0]))
+		l.warnIfFailed("runtimes", l.runtimes(ctx, serving[0]))
 		if ob.Have.Origins.AdoptedKubeadm() { // its add-ons are edited rather than rendered
-			l.unless("gates", l.foundProxy(ctx, serving[0]))
-			l.unless("coredns", l.foundDNS(ctx, serving[0]))
+			l.warnIfFailed("gates", l.adoptedProxy(ctx, serving[0]))
+			l.warnIfFailed("coredns", l.adoptedDNS(ctx, serving[0]))
 		}
 		if len(l.From) > 0 && release.Minor(l.From[0]) != release.Minor(l.To) {
 			errUnstable := l.unstable(ctx, serving[0])
 			errDefinitions := l.definitions(ctx, serving[0]) // its findings count even if the other check could not run
-			l.unless("objects", cmp.Or(errUnstable, errDefinitions))
-			l.unless("agents", l.agents(ctx, serving[0]))
+			l.warnIfFailed("objects", cmp.Or(errUnstable, errDefinitions))
+			l.warnIfFailed("agents", l.agents(ctx, serving[0]))
 		}
-		l.unless("webhooks", l.webhooks(ctx, serving[0]))
+		l.warnIfFailed("webhooks", l.webhooks(ctx, serving[0]))
 		for _, id := range serving {
-			l.unless("apis", l.deprecated(ctx, id))
+			l.warnIfFailed("apis", l.deprecated(ctx, id))
 		}
 	}
-	l.unless("nodes", ob.API.Err)
+	l.warnIfFailed("nodes", ob.API.Err)
 	finding.List(l.Findings).Sort()
 	return l.Report
 }
@@ -109,8 +109,8 @@ func (l *checker) note(level finding.Level, check, fix, format string, args ...a
 	(*finding.List)(&l.Findings).Addf(level, check, fix, "%s", plain.Line(fmt.Sprintf(format, args...)))
 }
 
-// unless records a warning that a check could not be run, unless err is nil.
-func (l *checker) unless(check string, err error) {
+// warnIfFailed records a warning that a check could not be run, unless err is nil.
+func (l *checker) warnIfFailed(check string, err error) {
 	if err != nil {
 		l.note(finding.Warning, check, "see `quorate status`, then check again", "%s could not be checked: %v", check, err)
 	}

@@ -255,7 +255,7 @@ func TestOldEtcdPod(t *testing.T) {
 			Components: [model.NumComponents]model.ComponentState{model.Etcd: {Pod: true, Version: "3.5.33"}}})
 		l := &checker{ob: ob, etcd: "3.5.33"}
 		l.To = to
-		if l.below(); strings.Contains(l.Text(), "error: the cluster file pins etcd") != blocks {
+		if l.prerequisites(); strings.Contains(l.Text(), "error: the cluster file pins etcd") != blocks {
 			t.Errorf("%s:\n%s", to, l.Text())
 		}
 	}

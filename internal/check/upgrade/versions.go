@@ -79,10 +79,10 @@ func (l *checker) health() {
 
 // stalledRollouts reports the nodes that would use up the maxUnavailable of every DaemonSet, including those that are not in the file.
 func (l *checker) stalledRollouts() {
-	silent := lists.Where(slices.Sorted(maps.Keys(l.ob.API.Nodes)), func(id model.HostID) bool { return l.ob.API.Nodes[id].Silent })
-	if len(silent) > 0 {
+	unresponsive := lists.Where(slices.Sorted(maps.Keys(l.ob.API.Nodes)), func(id model.HostID) bool { return l.ob.API.Nodes[id].Silent })
+	if len(unresponsive) > 0 {
 		l.note(finding.Warning, "nodes", "bring those nodes back, or remove them from the cluster",
 			"kube-proxy may keep its old version on all nodes, because its rolling update waits for nodes that do not report: %s",
-			plan.Hosts(silent))
+			plan.Hosts(unresponsive))
 	}
 }

@@ -25,7 +25,7 @@ func (g *Goal) keepComponents(h *Host) {
 
 // keepEtcdRoute keeps an adopted API server's route to etcd.
 func keepEtcdRoute(is model.Host, want *model.Host) {
-	if leads(is.EtcdVia) {
+	if hasRoute(is.EtcdVia) {
 		want.EtcdVia = is.EtcdVia
 	}
 }
@@ -51,11 +51,11 @@ func hostOf(endpoint string) string {
 	return host
 }
 
-// KeepFound completes the goal with observed facts that quorate does not manage: the routes of adopted hosts and of those behind an
-// external load balancer, and which ConfigMaps exist.
-func (g *Goal) KeepFound(have model.Cluster) {
+// KeepObserved completes the goal with observed facts that quorate does not manage: the routes of adopted hosts and of those behind an
+// external load balancer, and which ConfigMaps exist. It changes only Want.
+func (g *Goal) KeepObserved(have model.Cluster) {
 	if g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer {
-		g.keepOutside(have)
+		g.keepExternalRoutes(have)
 	}
 	if g.Layout.Origins.Adopted() {
 		g.keepAdoptedRoutes(have)
@@ -91,9 +91,9 @@ func (g *Goal) wantMarkers() {
 	}
 }
 
-// keepOutside preserves the observed routes through an external load balancer. Whether they use a name, an address or a single server is
-// up to the operator.
-func (g *Goal) keepOutside(have model.Cluster) {
+// keepExternalRoutes preserves the observed routes through an external load balancer. Whether they use a name, an address or a single
+// server is up to the operator.
+func (g *Goal) keepExternalRoutes(have model.Cluster) {
 	for id := range g.Hosts {
 		is := have.Hosts[id].Via.Or(model.Route{})
 		if is.Kind == model.SharedBalancer || is.Kind == model.FixedServer {
@@ -106,5 +106,5 @@ func (g *Goal) keepOutside(have model.Cluster) {
 	}
 }
 
-// leads reports whether a route was observed.
-func leads(w model.Known[model.Route]) bool { return w.Or(model.Route{}) != (model.Route{}) }
+// hasRoute reports whether a route was observed.
+func hasRoute(w model.Known[model.Route]) bool { return w.Or(model.Route{}) != (model.Route{}) }

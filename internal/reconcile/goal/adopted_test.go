@@ -34,7 +34,7 @@ spec:
 var loneKubeadm = strings.Replace(loneFile, "v1.36.3}", "v1.36.3, flavour: kubeadm}", 1)
 
 // Adopted hosts get only what the endpoint needs. A new host gets everything, except what the adopted cluster does differently.
-func TestFoundGetsAnEndpoint(t *testing.T) {
+func TestAdoptedClusterGetsAnEndpoint(t *testing.T) {
 	shared, err := pki.NewShared(pki.Options{KeyAlgorithm: pki.ECDSAP256, CADays: 10})
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ func TestExternalBalancer(t *testing.T) {
 	fixed := model.Route{Kind: model.FixedServer, Backends: model.SetOf(model.HostID("cp1"))}
 	seen.Edit("w1", func(h *model.Host) { h.Via = model.Is(fixed) })
 	seen.Edit("cp2", func(h *model.Host) { h.Via = model.Is(model.Route{}) })
-	if g.KeepFound(seen); !g.Want.Hosts["w1"].Via.Is(fixed) || !g.Want.Hosts["cp2"].Via.Is(model.Route{Kind: model.OwnServer}) {
+	if g.KeepObserved(seen); !g.Want.Hosts["w1"].Via.Is(fixed) || !g.Want.Hosts["cp2"].Via.Is(model.Route{Kind: model.OwnServer}) {
 		t.Errorf("w1 is to go by %s, cp2 by %s", g.Want.Hosts["w1"].Via, g.Want.Hosts["cp2"].Via)
 	}
 	for _, f := range g.Hosts["cp2"].Services[model.Kubelet].Rendered() {

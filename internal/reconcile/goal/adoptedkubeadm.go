@@ -67,7 +67,7 @@ func (g *Goal) keptKubeletData(seen HostTraits) string {
 func (addedToKubeadm) complete(g *Goal, h *Host, seen HostTraits) {
 	g.wantInstalledWithKubeadm(h, seen)
 	g.adoptCerts(h, seen, func(c pki.Cert) bool { return c.KeepOwner }) // it is cloned along with the etcd unit
-	g.foundVersions(h, seen)
+	g.wantAdoptedVersions(h, seen)
 	if h.imageSource = g.imageSource(h); h.imageSource != "" && !bringsDNS(g.File, g.Artifacts.Versions) {
 		h.imageSource += "; the node has to pull " + h.Inputs.ImageCoreDNS + " itself to run CoreDNS"
 	}
@@ -75,7 +75,7 @@ func (addedToKubeadm) complete(g *Goal, h *Host, seen HostTraits) {
 
 // route keeps the route of a kubelet behind an external load balancer.
 func (addedToKubeadm) route(g *Goal, _ *Host, is model.Host, want *model.Host) {
-	if g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer && leads(is.Via) {
+	if g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer && hasRoute(is.Via) {
 		want.Via = is.Via
 	}
 }
@@ -100,7 +100,7 @@ func (adoptedFromKubeadm) complete(g *Goal, h *Host, seen HostTraits) {
 	if ours || h.Inputs.Proxy == component.OwnProxy {
 		h.needs = lists.Where(needs, func(n Need) bool { return slices.Contains([]string{"curl", "nginx", g.Layout.Nginx.Stream}, n.Command) })
 	}
-	g.foundImages(h, g.otherEtcd(h, seen) || g.Upgraded && h.Inputs.Pods[model.Etcd] && seen.Etcd == "")
+	g.wantUpgradeImages(h, g.otherEtcd(h, seen) || g.Upgraded && h.Inputs.Pods[model.Etcd] && seen.Etcd == "")
 	h.imageSource = g.imageSource(h)
 }
 
@@ -112,7 +112,7 @@ func (g *Goal) keepKubeadmHost(h *Host, seen HostTraits) {
 		h.Certs = slices.DeleteFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.AdminConf && seen.Certs[c.Path] == nil })
 	}
 	g.adoptCerts(h, seen, func(pki.Cert) bool { return true })
-	g.foundVersions(h, seen)
+	g.wantAdoptedVersions(h, seen)
 	for v := range h.unrendered {
 		h.unrendered[v] = true
 	}
@@ -165,8 +165,8 @@ func (g *Goal) routeKubelet(h *Host, is model.Host, want *model.Host) {
 	switch {
 	case h.repointed:
 	case g.MovesKubelet(h, u), g.restored && g.File.Spec.LoadBalancer.Kind == spec.NoBalancer && !byName && !h.Node.ControlPlane:
-		want.Via, want.KubeletServer = model.Is(way(g.Base)), model.Is("https://"+g.Base.Endpoint())
-	case leads(is.Via):
+		want.Via, want.KubeletServer = model.Is(apiRoute(g.Base)), model.Is("https://"+g.Base.Endpoint())
+	case hasRoute(is.Via):
 		want.Via = is.Via
 	}
 }

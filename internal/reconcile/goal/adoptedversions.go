@@ -44,8 +44,8 @@ func (g *Goal) upgraded(seen map[model.HostID]HostTraits) bool {
 	return begun
 }
 
-// foundVersions sets the desired version of adopted binaries to the file's, and lists the replacements to stage on the host.
-func (g *Goal) foundVersions(h *Host, seen HostTraits) {
+// wantAdoptedVersions sets the desired version of adopted binaries to the file's, and lists the replacements to stage on the host.
+func (g *Goal) wantAdoptedVersions(h *Host, seen HostTraits) {
 	var names []string
 	to := g.Artifacts.Versions
 	for v, s := range h.Services {
@@ -69,19 +69,19 @@ func (g *Goal) otherEtcd(h *Host, seen HostTraits) bool {
 	return h.Inputs.Pods[model.Etcd] && seen.Etcd != "" && seen.Etcd != g.Artifacts.Versions.Etcd
 }
 
-// foundImages adds the images that an adopted node needs for an upgrade, and the tools to import them and to stop pods.
-func (g *Goal) foundImages(h *Host, etcd bool) {
-	sc := h.Inputs
+// wantUpgradeImages adds the images that an adopted node needs for an upgrade, and the tools to import them and to stop pods.
+func (g *Goal) wantUpgradeImages(h *Host, etcd bool) {
+	in := h.Inputs
 	if g.Upgraded {
-		if h.Images = []string{sc.ImageKubeProxy}; !g.File.Spec.Adopted.PinsDNS() {
-			h.Images = append(h.Images, sc.ImageCoreDNS)
+		if h.Images = []string{in.ImageKubeProxy}; !g.File.Spec.Adopted.PinsDNS() {
+			h.Images = append(h.Images, in.ImageCoreDNS)
 		}
 		if h.Node.ControlPlane {
-			h.Images = append(h.Images, sc.ImageAPIServer, sc.ImageControllerManager, sc.ImageScheduler)
+			h.Images = append(h.Images, in.ImageAPIServer, in.ImageControllerManager, in.ImageScheduler)
 		}
 	}
 	if etcd {
-		h.Images = append(h.Images, sc.ImageEtcd)
+		h.Images = append(h.Images, in.ImageEtcd)
 	}
 	for _, f := range h.Built.Binaries {
 		if len(h.Images) > 0 && (f.Name == "ctr" || f.Name == "crictl") {

@@ -9,7 +9,7 @@ import (
 )
 
 // A kubelet that was outdated at adoption stays so until an upgrade, which includes it even after the API servers are done.
-func TestFoundKubeletsFollowAnUpgradeOnly(t *testing.T) {
+func TestAdoptedKubeletsFollowAnUpgradeOnly(t *testing.T) {
 	sent := []string{build(t, convertFile, nil).VersionLink("kubectl")}
 	for name, c := range map[string]struct {
 		seen map[model.HostID]HostTraits

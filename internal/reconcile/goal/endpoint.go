@@ -35,10 +35,10 @@ func (g *Goal) ResolvesTo(block string) model.RouteKind {
 }
 
 // published returns the server URLs that the cluster's ConfigMaps should have.
-func (g *Goal) published(sc component.Inputs) (p model.Published) {
-	url := "https://" + sc.Endpoint()
+func (g *Goal) published(in component.Inputs) (p model.Published) {
+	url := "https://" + in.Endpoint()
 	p.ClusterInfo = model.Is(url)
-	for _, e := range sc.Spec.FormerEndpoints {
+	for _, e := range in.Spec.FormerEndpoints {
 		p.Former = p.Former.With("https://" + e)
 	}
 	p.Former = p.Former.With(g.movedEndpoints()...)

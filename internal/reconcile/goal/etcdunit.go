@@ -39,7 +39,7 @@ func (g *Goal) keepEtcdUnit(h *Host, seen HostTraits) {
 func (g *Goal) usesLocalMembers(have model.Cluster) bool {
 	var alone, remote bool
 	planes := 0
-	for _, n := range g.masters {
+	for _, n := range g.controlPlanes {
 		if id := model.HostID(n.Name); g.Hosts[id].Origin.Found() {
 			uses := have.Hosts[id].EtcdServers()
 			planes, alone, remote = planes+1, alone || uses == model.SetOf(id), remote || !uses.Without(model.SetOf(id)).IsEmpty()

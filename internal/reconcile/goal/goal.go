@@ -71,8 +71,8 @@ type Goal struct {
 	// Moves are the address changes that files which quorate does not render must follow. The observation sets them.
 	Moves clone.Moves
 
-	// masters and members are all control plane nodes and etcd hosts in the file. Base omits those that may return with stale data.
-	masters, members []topology.Node
+	// controlPlanes and members are all control plane nodes and etcd hosts in the file. Base omits those that may return with stale data.
+	controlPlanes, members []topology.Node
 	// restored and lost are HostTraits.Restored and Lost of all hosts.
 	restored bool
 	lost     []string
@@ -102,7 +102,7 @@ func Build(file *spec.Cluster, arts Artifacts, seen map[model.HostID]HostTraits)
 	g.learnRestored(seen)
 	g.learnMoves(nodes, seen)
 	g.learnCA(seen)
-	base, err := g.scene(nodes, seen)
+	base, err := g.baseInputs(nodes, seen)
 	if err != nil {
 		return nil, err
 	}
@@ -192,61 +192,61 @@ func (g *Goal) Attachments() map[string][]byte {
 	return all
 }
 
-func (g *Goal) scene(nodes []topology.Node, seen map[model.HostID]HostTraits) (component.Inputs, error) {
+func (g *Goal) baseInputs(nodes []topology.Node, seen map[model.HostID]HostTraits) (component.Inputs, error) {
 	lost := func(n topology.Node) bool { return seen[model.HostID(n.Name)].MayReturnStale }
-	sc := component.Inputs{Cluster: g.File.Metadata.Name, Spec: g.File.Spec.Effective(), Layout: g.Layout, CNIManifest: g.Artifacts.Manifest,
+	in := component.Inputs{Cluster: g.File.Metadata.Name, Spec: g.File.Spec.Effective(), Layout: g.Layout, CNIManifest: g.Artifacts.Manifest,
 		Patches: g.Artifacts.Patches, VRRPPassword: g.Artifacts.VRRPPassword}
 	for _, n := range nodes {
 		if n.ControlPlane || n.Worker {
-			sc.Nodes = append(sc.Nodes, n)
+			in.Nodes = append(in.Nodes, n)
 		}
 		if n.ControlPlane {
-			g.masters = append(g.masters, n)
+			g.controlPlanes = append(g.controlPlanes, n)
 		}
 		if n.Etcd {
 			g.members = append(g.members, n)
-			sc.ElectionTimeout = cmp.Or(sc.ElectionTimeout, seen[model.HostID(n.Name)].ElectionTimeout)
+			in.ElectionTimeout = cmp.Or(in.ElectionTimeout, seen[model.HostID(n.Name)].ElectionTimeout)
 		}
 		if n.LoadBalancer {
-			sc.LoadBalancers = append(sc.LoadBalancers, n)
+			in.LoadBalancers = append(in.LoadBalancers, n)
 		}
 	}
-	sc.Members, sc.MembersAt = g.members, membersAt(seen)
-	sc.APIServers, sc.EtcdMembers = slices.DeleteFunc(slices.Clone(g.masters), lost), slices.DeleteFunc(slices.Clone(g.members), lost)
-	if len(sc.APIServers) == 0 || len(sc.EtcdMembers) == 0 {
-		sc.APIServers, sc.EtcdMembers = g.masters, g.members
+	in.Members, in.MembersAt = g.members, membersAt(seen)
+	in.APIServers, in.EtcdMembers = slices.DeleteFunc(slices.Clone(g.controlPlanes), lost), slices.DeleteFunc(slices.Clone(g.members), lost)
+	if len(in.APIServers) == 0 || len(in.EtcdMembers) == 0 {
+		in.APIServers, in.EtcdMembers = g.controlPlanes, g.members
 	}
-	sc.EtcdCluster = etcdCluster(sc, seen)
-	for name, to := range map[string]*string{"pause": &sc.ImagePause, "coredns": &sc.ImageCoreDNS, "metrics-server": &sc.ImageMetricsServer,
-		"etcd": &sc.ImageEtcd, "kube-apiserver": &sc.ImageAPIServer, "kube-controller-manager": &sc.ImageControllerManager,
-		"kube-scheduler": &sc.ImageScheduler, "kube-proxy": &sc.ImageKubeProxy} {
+	in.EtcdCluster = etcdCluster(in, seen)
+	for name, to := range map[string]*string{"pause": &in.ImagePause, "coredns": &in.ImageCoreDNS, "metrics-server": &in.ImageMetricsServer,
+		"etcd": &in.ImageEtcd, "kube-apiserver": &in.ImageAPIServer, "kube-controller-manager": &in.ImageControllerManager,
+		"kube-scheduler": &in.ImageScheduler, "kube-proxy": &in.ImageKubeProxy} {
 		ref, err := ImageRef(g.File, g.Artifacts.Versions, name)
 		if err != nil {
-			return sc, err
+			return in, err
 		}
 		*to = ref
 	}
-	return sc, nil
+	return in, nil
 }
 
 // Bridged reports whether quorate provides the pod network itself.
 func (g *Goal) Bridged() bool { return g.File.Spec.Network.CNI == "bridge" }
 
 // ImageNames returns the references of the images that a node needs.
-func (g *Goal) ImageNames(sc component.Inputs) []string {
-	if !sc.Self.ControlPlane && !sc.Self.Worker {
+func (g *Goal) ImageNames(in component.Inputs) []string {
+	if !in.Self.ControlPlane && !in.Self.Worker {
 		return nil
 	}
-	out := append([]string{sc.ImagePause}, g.Artifacts.PluginImages...)
+	out := append([]string{in.ImagePause}, g.Artifacts.PluginImages...)
 	if bringsDNS(g.File, g.Artifacts.Versions) {
-		out = append(out, sc.ImageCoreDNS)
+		out = append(out, in.ImageCoreDNS)
 	}
 	if g.File.Spec.Addons.MetricsServer {
-		out = append(out, sc.ImageMetricsServer)
+		out = append(out, in.ImageMetricsServer)
 	}
-	for v, image := range map[model.Component]string{model.Etcd: sc.ImageEtcd, model.APIServer: sc.ImageAPIServer,
-		model.ControllerManager: sc.ImageControllerManager, model.Scheduler: sc.ImageScheduler} {
-		if sc.Pods[v] {
+	for v, image := range map[model.Component]string{model.Etcd: in.ImageEtcd, model.APIServer: in.ImageAPIServer,
+		model.ControllerManager: in.ImageControllerManager, model.Scheduler: in.ImageScheduler} {
+		if in.Pods[v] {
 			out = append(out, image)
 		}
 	}

@@ -167,7 +167,7 @@ func TestLeaving(t *testing.T) {
 }
 
 func TestAllot(t *testing.T) {
-	shares := func(g *Goal) string {
+	cidrs := func(g *Goal) string {
 		var out []string
 		for _, id := range g.IDs() {
 			out = append(out, string(id)+"="+g.Hosts[id].Node.PodCIDR)
@@ -198,7 +198,7 @@ func TestAllot(t *testing.T) {
 			"cp3": {PodCIDR: "10.244.9.1/24"}, "w1": {PodCIDR: "192.0.2.0/24", NodePodCIDR: "10.96.0.0/24"}},
 			"cp1=10.244.0.0/24 cp2=10.244.1.0/24 cp3=10.244.2.0/24 w1=10.244.3.0/24"},
 	} {
-		if got := shares(build(t, clusterFile, c.seen)); got != c.want {
+		if got := cidrs(build(t, clusterFile, c.seen)); got != c.want {
 			t.Errorf("%s:\n got %s\nwant %s", c.name, got, c.want)
 		}
 	}
@@ -208,7 +208,7 @@ func TestAllot(t *testing.T) {
 	}
 }
 
-func TestHostsGetTheProgramsOfTheirProcessor(t *testing.T) {
+func TestHostsGetTheBinariesOfTheirArchitecture(t *testing.T) {
 	f, a := file(t, clusterFile), arts(t)
 	f.Spec.Hosts[3].Arch = "aarch64"
 	a.ARM64.Binaries = []artifact.File{{Name: "kubelet", Blob: host.Blob{SHA256: "arm"}},

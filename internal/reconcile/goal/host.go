@@ -13,28 +13,28 @@ import (
 
 // host computes the desired state of one host.
 func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*Host, error) {
-	sc := base
-	sc.Self, sc.CgroupV1, sc.ResolvConf, sc.StreamModule = n, seen.CgroupV1, seen.ResolvConf, seen.StreamModule
-	sc.Interface, sc.Taken, sc.Near, sc.SELinux = seen.Interface, seen.Taken, seen.Near, seen.SELinux
+	in := base
+	in.Self, in.CgroupV1, in.ResolvConf, in.StreamModule = n, seen.CgroupV1, seen.ResolvConf, seen.StreamModule
+	in.Interface, in.Taken, in.Near, in.SELinux = seen.Interface, seen.Taken, seen.Near, seen.SELinux
 	if seen.ReadOnlyUsr {
-		sc.Layout.Commands = sc.Layout.OptCommands
+		in.Layout.Commands = in.Layout.OptCommands
 	}
 	of, _ := g.File.Host(n.Name)
-	sc.OwnRuntime = of.CRISocket != ""
-	sc.Layout, _ = sc.Layout.WithRuntime(of.CRISocket)
+	in.OwnRuntime = of.CRISocket != ""
+	in.Layout, _ = in.Layout.WithRuntime(of.CRISocket)
 	for _, v := range component.MadeByKubeadm { // dedicated etcd hosts have no kubelet, so their members are units
-		sc.Pods[v] = g.Layout.Origins[v].Pod() && component.Table[v].On(sc) && (n.ControlPlane || n.Worker)
+		in.Pods[v] = g.Layout.Origins[v].Pod() && component.Table[v].On(in) && (n.ControlPlane || n.Worker)
 	}
 	built := *g.Artifacts.For(of.CPUArch())
-	sc.BalancerSum = built.Binary(artifact.Balancer).SHA256
-	sc.ServesAPIPort, sc.APIOffLoopback = seen.ServesAPIPort, seen.APIOffLoopback
-	g.withCA(&sc, seen.Certs)
-	h := &Host{Node: n, Arch: of.CPUArch(), Built: built, Inputs: sc, Origin: g.File.OriginOf(n.Name, seen.Blank)}
+	in.BalancerSum = built.Binary(artifact.Balancer).SHA256
+	in.ServesAPIPort, in.APIOffLoopback = seen.ServesAPIPort, seen.APIOffLoopback
+	g.withCA(&in, seen.Certs)
+	h := &Host{Node: n, Arch: of.CPUArch(), Built: built, Inputs: in, Origin: g.File.OriginOf(n.Name, seen.Blank)}
 	origin := g.hostOriginOf(h)
 	origin.prepare(g, h, seen)
 	var err error
 	h.Certs, err = pki.Leaves(n, pki.Inputs{LocalServer: h.localServer, Loopback6: g.Layout.Etcd.Local == layout.Loopback6,
-		Layout: g.Layout.PKI, ControlPlanes: g.masters, Endpoint: base.Endpoint(),
+		Layout: g.Layout.PKI, ControlPlanes: g.controlPlanes, Endpoint: base.Endpoint(),
 		CertSANs: g.File.Spec.SANs(), ServiceCIDR: g.File.Spec.Network.ServiceCIDR, DNSDomain: g.File.Spec.Network.DNSDomain,
 		Algorithm: g.File.Spec.PKI.KeyAlgorithm, Days: g.File.Spec.PKI.CertificateDays})
 	if err != nil {
@@ -47,8 +47,8 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	if err := g.services(h); err != nil {
 		return nil, err
 	}
-	h.System, h.Binaries, h.needs = system(h.Inputs, seen.Listed), g.programs(h.Inputs, built), h.packages(g.Layout)
-	if sc.Pods[model.APIServer] && sc.Layout.CRIO {
+	h.System, h.Binaries, h.needs = system(h.Inputs, seen.Listed), g.binaries(h.Inputs, built), h.packages(g.Layout)
+	if in.Pods[model.APIServer] && in.Layout.CRIO {
 		h.pinned = "quorate cannot upgrade static pods on CRI-O yet: it cannot detect when the new pod is running"
 	}
 	switch g.Layout.Origins[model.Etcd] {
@@ -60,7 +60,7 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	origin.complete(g, h, seen)
 	seen.Addresses.extend(h, seen.Certs)
 	if h.System.CloudInit = seen.CloudInit; seen.CloudInit {
-		h.System.Files = append(h.System.Files, keepNames(sc, h.System.HostsBlock)...)
+		h.System.Files = append(h.System.Files, keepNames(in, h.System.HostsBlock)...)
 	}
 	return h, nil
 }

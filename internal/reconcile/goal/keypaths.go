@@ -40,13 +40,13 @@ func (h *Host) AllKeyPaths() (paths []string) {
 }
 
 // withCA adds what a host's components need once the Kubernetes CA has changed, given the files that were observed on the host.
-func (g *Goal) withCA(sc *component.Inputs, files map[string][]byte) {
+func (g *Goal) withCA(in *component.Inputs, files map[string][]byte) {
 	at := g.Layout.PKI.CA
-	if sc.Self.LoadBalancer && g.caChanged {
-		sc.CADigest = host.Sum(files[at.Cert])[:16]
+	if in.Self.LoadBalancer && g.caChanged {
+		in.CADigest = host.Sum(files[at.Cert])[:16]
 	}
 	ca := pki.Signer{Key: files[at.Key]}
-	sc.CARotated, sc.TwoCAs = ca.Rotated(), ca.Generation().Phase() != model.OneKey
+	in.CARotated, in.TwoCAs = ca.Rotated(), ca.Generation().Phase() != model.OneKey
 }
 
 // learnCA records whether the Kubernetes CA has changed since the cluster was created.

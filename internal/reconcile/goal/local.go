@@ -20,7 +20,7 @@ func (g *Goal) keepLocalRoute(h *Host, seen HostTraits) {
 	elsewhere := slices.ContainsFunc(seen.EndpointAt, func(address string) bool {
 		address = g.Readdressed(address)
 		ip, err := netip.ParseAddr(address)
-		lone := len(g.masters) == 1 && address == g.masters[0].Address
+		lone := len(g.controlPlanes) == 1 && address == g.controlPlanes[0].Address
 		own := n.ControlPlane && (address == n.Address || slices.Contains(seen.Addresses.Previous, address))
 		return err == nil && !ip.IsLoopback() && !lone && !own
 	})
@@ -47,7 +47,7 @@ func (g *Goal) KeepPublished(have model.Published, leaves func(url string) bool)
 		case g.Readdressed(server) != server:
 			*doc, want.Former = model.Is(g.Readdressed(server)), want.Former.With(server)
 		case leaves(server):
-			*doc, want.Former = model.Is(g.Layout.APIServer.URL(g.masters[0].Address)), want.Former.With(server)
+			*doc, want.Former = model.Is(g.Layout.APIServer.URL(g.controlPlanes[0].Address)), want.Former.With(server)
 		}
 	}
 	g.Want.Published = want

@@ -62,10 +62,10 @@ func TestLocalProxies(t *testing.T) {
 			"new": component.OwnProxy} {
 			h := g.Hosts[id]
 			if h.Inputs.Proxy != want || (h.Services[model.Balancer] != nil) != (want == component.OwnProxy) {
-				t.Errorf("%d control plane nodes: %s has the proxy %d, want %d", len(g.masters), id, h.Inputs.Proxy, want)
+				t.Errorf("%d control plane nodes: %s has the proxy %d, want %d", len(g.controlPlanes), id, h.Inputs.Proxy, want)
 			}
 			if named := strings.Contains(h.System.HostsBlock, "127.0.0.1 api.example.com"); named != (want == component.OwnProxy) {
-				t.Errorf("%d control plane nodes: %s gets the hosts entries %q", len(g.masters), id, h.System.HostsBlock)
+				t.Errorf("%d control plane nodes: %s gets the hosts entries %q", len(g.controlPlanes), id, h.System.HostsBlock)
 			}
 		}
 	}
@@ -107,7 +107,7 @@ func TestAdoptedNodeBecomesAMember(t *testing.T) {
 	for _, id := range []model.HostID{"a", "b"} {
 		have.Put(id, model.Host{EtcdVia: model.Is(model.Route{Kind: model.EachDirectly, Backends: model.SetOf[model.HostID]("a")})})
 	}
-	g.KeepFound(have)
+	g.KeepObserved(have)
 	for _, id := range []model.HostID{"a", "b"} {
 		if got := g.Want.Hosts[id].EtcdVia.Or(model.Route{}).Backends; got != model.SetOf[model.HostID]("a", "b") {
 			t.Errorf("the API server on %s is to use %s", id, got)

@@ -44,7 +44,7 @@ func (g *Goal) learnMoves(nodes []topology.Node, seen map[model.HostID]HostTrait
 // MovedFrom returns the control plane node or etcd host that has left an address, unless another one has it now. Otherwise it returns "".
 func (g *Goal) MovedFrom(address string) model.HostID {
 	has := func(n topology.Node) bool { return n.Address == address }
-	if n, left := g.left[address]; left && !slices.ContainsFunc(g.masters, has) && !slices.ContainsFunc(g.members, has) {
+	if n, left := g.left[address]; left && !slices.ContainsFunc(g.controlPlanes, has) && !slices.ContainsFunc(g.members, has) {
 		return model.HostID(n.Name)
 	}
 	return ""
@@ -174,5 +174,5 @@ func (g *Goal) noAdoptedMove(h *Host, gone bool) string {
 // survivesAnyMove reports whether clients can reach the API without any one control plane node.
 func (g *Goal) survivesAnyMove() bool {
 	endpoint := hostOf(g.File.Spec.ControlPlaneEndpoint)
-	return len(g.masters) > 1 && !slices.ContainsFunc(g.masters, func(n topology.Node) bool { return n.Address == endpoint })
+	return len(g.controlPlanes) > 1 && !slices.ContainsFunc(g.controlPlanes, func(n topology.Node) bool { return n.Address == endpoint })
 }

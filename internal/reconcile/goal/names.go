@@ -30,14 +30,14 @@ ExecStart=/bin/sh %s %s
 // keepNames returns the files that restore quorate's block in the hosts file after cloud-init has run. It does not check whether
 // cloud-init rewrites that file, because user data decides that and may change on any boot. cloud-init's templates are left alone,
 // because unattended-upgrades holds back a package whose files were edited.
-func keepNames(sc component.Inputs, block string) []host.File {
+func keepNames(in component.Inputs, block string) []host.File {
 	if block == "" {
 		return nil
 	}
-	at := sc.Layout
+	at := in.Layout
 	return []host.File{
 		ownFile(at.Own.Names, fmt.Sprintf("export block='%s' door=%s\n%s", block, layout.Loopback, namesScript)),
-		ownFile(at.Own.NamesUnit, fmt.Sprintf(namesUnit, sc.Cluster, at.Service(model.Kubelet), at.Service(model.KubeProxy), at.Own.Names,
+		ownFile(at.Own.NamesUnit, fmt.Sprintf(namesUnit, in.Cluster, at.Service(model.Kubelet), at.Service(model.KubeProxy), at.Own.Names,
 			HostsPath)),
 		ownFile(at.Own.NamesHook, "[Unit]\nWants="+path.Base(at.Own.NamesUnit)+"\n"),
 	}

@@ -25,7 +25,7 @@ func (g *Goal) SamePodCIDRs(seen map[model.HostID]HostTraits) bool {
 // leaving returns the hosts that are not in the file but may still run pods. Other nodes keep their routes to them until the last pod has
 // moved. A host is omitted if one in the file has taken over its address or pod CIDR.
 func leaving(file *spec.Cluster, nodes []topology.Node, seen map[model.HostID]HostTraits) (out []topology.Node) {
-	held, _ := shares(file, seen)
+	held, _ := heldPodCIDRs(file, seen)
 	for _, id := range slices.Sorted(maps.Keys(seen)) {
 		s := seen[id]
 		s.PodCIDR = held[id]
@@ -47,10 +47,10 @@ func leaving(file *spec.Cluster, nodes []topology.Node, seen map[model.HostID]Ho
 // before its Node object and its first pod exist.
 func nodesOf(file *spec.Cluster, seen map[model.HostID]HostTraits) (nodes []topology.Node,
 	disputed map[model.HostID]string, err error) {
-	held, disputed := shares(file, seen)
+	held, disputed := heldPodCIDRs(file, seen)
 	taken := map[string]bool{}
-	for _, share := range held {
-		taken[share] = true
+	for _, cidr := range held {
+		taken[cidr] = true
 	}
 	etcd := lists.Map(file.EtcdHosts(), func(h spec.Host) string { return h.Name })
 	next := 0
@@ -82,16 +82,16 @@ func nodesOf(file *spec.Cluster, seen map[model.HostID]HostTraits) (nodes []topo
 	return nodes, disputed, nil
 }
 
-// shares returns the pod CIDRs that hosts hold. The Node object takes precedence over the host, and ranges that are not valid in this pod
-// network are ignored. If several hosts claim a range, it goes to the one that is in the file, then to the one whose Node has it, then to
-// the oldest Node. The other claimants in the file are disputed.
-func shares(file *spec.Cluster, seen map[model.HostID]HostTraits) (held, disputed map[model.HostID]string) {
+// heldPodCIDRs returns the pod CIDRs that hosts hold. The Node object takes precedence over the host, and ranges that are not valid in this
+// pod network are ignored. If several hosts claim a range, it goes to the one that is in the file, then to the one whose Node has it, then
+// to the oldest Node. The other claimants in the file are disputed.
+func heldPodCIDRs(file *spec.Cluster, seen map[model.HostID]HostTraits) (held, disputed map[model.HostID]string) {
 	held, disputed = map[model.HostID]string{}, map[model.HostID]string{}
 	hosts := map[string][]model.HostID{}
 	for _, id := range slices.Sorted(maps.Keys(seen)) {
-		share := cmp.Or(shareOf(file, seen[id].NodePodCIDR), shareOf(file, seen[id].PodCIDR))
-		if share != "" {
-			hosts[share] = append(hosts[share], id)
+		cidr := cmp.Or(validPodCIDR(file, seen[id].NodePodCIDR), validPodCIDR(file, seen[id].PodCIDR))
+		if cidr != "" {
+			hosts[cidr] = append(hosts[cidr], id)
 		}
 	}
 	at := map[model.HostID]int{}
@@ -102,25 +102,25 @@ func shares(file *spec.Cluster, seen map[model.HostID]HostTraits) (held, dispute
 		}
 	}
 	no := func(b bool) int { return model.Ordinal(!b) }
-	for share, ids := range hosts {
+	for cidr, ids := range hosts {
 		slices.SortFunc(ids, func(a, b model.HostID) int {
 			x, y := seen[a], seen[b]
 			return cmp.Or(no(at[a] != 0)-no(at[b] != 0), no(x.NodePodCIDR != "")-no(y.NodePodCIDR != ""), x.NodeSince.Compare(y.NodeSince),
 				at[a]-at[b], strings.Compare(string(a), string(b)))
 		})
-		held[ids[0]] = share
+		held[ids[0]] = cidr
 		for _, id := range ids[1:] {
 			if at[id] != 0 {
 				disputed[id] = fmt.Sprintf("its pod CIDR %s is also assigned to %s; drain it, remove %s on it, delete its Node object, and apply again",
-					share, ids[0], LayoutOf(file).PodNetwork.Conflist)
+					cidr, ids[0], LayoutOf(file).PodNetwork.Conflist)
 			}
 		}
 	}
 	return held, disputed
 }
 
-// shareOf returns text if it is a valid pod CIDR for a node, and "" otherwise.
-func shareOf(file *spec.Cluster, text string) string {
+// validPodCIDR returns text if it is a valid pod CIDR for a node, and "" otherwise.
+func validPodCIDR(file *spec.Cluster, text string) string {
 	n := file.Spec.Network
 	all := spec.Ranges(n.PodCIDR)
 	p, err := netip.ParsePrefix(text)

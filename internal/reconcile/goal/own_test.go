@@ -86,7 +86,7 @@ func TestNeeds(t *testing.T) {
 }
 
 // No host gets a binary that its roles do not need.
-func TestProgramsOfRoles(t *testing.T) {
+func TestBinariesOfRoles(t *testing.T) {
 	external := strings.NewReplacer("  hosts:\n", "  etcd: {topology: external}\n  hosts:\n"+
 		"    - {name: e1, address: 192.0.2.31, roles: [etcd]}\n")
 	node := "bridge containerd containerd-shim-runc-v2 crictl ctr host-local kube-proxy kubelet loopback portmap runc"

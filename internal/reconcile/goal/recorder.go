@@ -53,7 +53,7 @@ func (g *Goal) RecorderFiles(h *Host) []host.File {
 	if g.File.Spec.History() == nil || !h.Node.Etcd || !g.hasTimer(h) {
 		return nil
 	}
-	at, c := g.Layout.Own.Keep, g.keepConfig(h)
+	at, c := g.Layout.Own.Keep, g.timerConfig(h)
 	writable := at.History
 	if b := c.Keep.Backup; b != nil && b.Directory != "" { // "-" lets it start without the directory, and report that
 		writable += " " + strconv.Quote("-"+strings.ReplaceAll(b.Directory, "%", "%%"))

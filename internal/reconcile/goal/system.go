@@ -42,37 +42,37 @@ type System struct {
 
 // namedNodes returns the nodes in a host's block in /etc/hosts. Only an API server may need the name of a worker, so other hosts list
 // only the control plane nodes and themselves, and do not change when a worker joins. Names that are already listed stay.
-func namedNodes(sc component.Inputs, listed []string) []topology.Node {
-	return lists.Where(sc.Nodes, func(n topology.Node) bool {
-		return sc.Self.ControlPlane || n.ControlPlane || n.Name == sc.Self.Name || slices.Contains(listed, n.Name)
+func namedNodes(in component.Inputs, listed []string) []topology.Node {
+	return lists.Where(in.Nodes, func(n topology.Node) bool {
+		return in.Self.ControlPlane || n.ControlPlane || n.Name == in.Self.Name || slices.Contains(listed, n.Name)
 	})
 }
 
-func system(sc component.Inputs, listed []string) System {
+func system(in component.Inputs, listed []string) System {
 	s := System{
 		Modules:    []string{"br_netfilter", "overlay"},
 		Sysctls:    map[string]string{"net.ipv4.ip_forward": "1", "net.bridge.bridge-nf-call-iptables": "1"},
-		HostsBlock: topology.HostsBlock(sc.Spec.ControlPlaneEndpoint, sc.EndpointResolvesTo(), namedNodes(sc, listed), sc.Former()...),
+		HostsBlock: topology.HostsBlock(in.Spec.ControlPlaneEndpoint, in.EndpointResolvesTo(), namedNodes(in, listed), in.Former()...),
 	}
-	if n := sc.Spec.Network; strings.Contains(n.PodCIDR+n.ServiceCIDR, ":") {
+	if n := in.Spec.Network; strings.Contains(n.PodCIDR+n.ServiceCIDR, ":") {
 		s.Sysctls[ForwardIPv6], s.Sysctls["net.ipv6.conf.default.forwarding"], s.Sysctls["net.bridge.bridge-nf-call-ip6tables"] = "1", "1", "1"
 	}
-	if sc.Spec.KubeletConfiguration["protectKernelDefaults"] == true {
+	if in.Spec.KubeletConfiguration["protectKernelDefaults"] == true {
 		// The kubelet then refuses to start instead of setting these. Its other requirements are the kernel's defaults.
 		s.Sysctls["vm.overcommit_memory"], s.Sysctls["kernel.panic"], s.Sysctls["kernel.panic_on_oops"] = "1", "10", "1"
 	}
-	if n := sc.Self; n.LoadBalancer { // it is not a Kubernetes node
+	if n := in.Self; n.LoadBalancer { // it is not a Kubernetes node
 		s.Modules, s.Sysctls = nil, nil
 	}
 	sysctls := lists.Map(slices.Sorted(maps.Keys(s.Sysctls)), func(k string) string { return k + " = " + s.Sysctls[k] })
 	text := func(p string, lines []string) host.File { return ownFile(p, strings.Join(lines, "\n")+"\n") }
-	at, socket := sc.Layout.Own, "unix://"+sc.Layout.Containerd.Socket
+	at, socket := in.Layout.Own, "unix://"+in.Layout.Containerd.Socket
 	s.Files = []host.File{
-		{Path: at.Marker, Content: []byte(sc.Cluster + "\n"), Mode: 0o644},
+		{Path: at.Marker, Content: []byte(in.Cluster + "\n"), Mode: 0o644},
 		text(at.Modules, s.Modules),
 		text(at.Sysctls, sysctls),
 	}
-	if sc.OwnRuntime {
+	if in.OwnRuntime {
 		s.Files = append(s.Files, text(at.Runtime, []string{socket}))
 	}
 	return s
@@ -128,25 +128,25 @@ func Needed(file *spec.Cluster, arch string) artifact.Needed {
 	return n
 }
 
-// programs returns the binaries that a host needs, keyed by the path of their symlinks.
-func (g *Goal) programs(sc component.Inputs, built Built) map[string]artifact.File {
-	n, names := sc.Self, map[string][]string{}
-	put := func(dir string, programs ...string) {
-		for _, p := range programs {
+// binaries returns the binaries that a host needs, keyed by the path of their symlinks.
+func (g *Goal) binaries(in component.Inputs, built Built) map[string]artifact.File {
+	n, names := in.Self, map[string][]string{}
+	put := func(dir string, binaries ...string) {
+		for _, p := range binaries {
 			names[p] = lists.Add(names[p], path.Join(dir, p))
 		}
 	}
 	if n.ControlPlane || n.Worker {
 		put(g.Layout.Bin, "crictl", "kubelet", "kube-proxy")
 		put(g.Layout.CNI.Bin, g.CNIPlugins()...)
-		if !sc.Layout.CRIO {
+		if !in.Layout.CRIO {
 			put(g.Layout.Bin, "ctr")
 		}
-		if !sc.OwnRuntime {
+		if !in.OwnRuntime {
 			put(g.Layout.Bin, runtime...)
 		}
 	}
-	if component.Table[model.Balancer].On(sc) {
+	if component.Table[model.Balancer].On(in) {
 		put(g.Layout.Bin, artifact.Balancer)
 	}
 	if n.Etcd {
@@ -166,12 +166,12 @@ func (g *Goal) programs(sc component.Inputs, built Built) map[string]artifact.Fi
 
 // VersionLink returns the path of the versioned symlink that a binary's main symlink points to. It shows which version a host has, and
 // means that a different build of the same version is not a change.
-func (g *Goal) VersionLink(program string) string {
-	return path.Join(g.Layout.Own.Versions, program+"@"+g.Artifacts.Versions.Of(program))
+func (g *Goal) VersionLink(binary string) string {
+	return path.Join(g.Layout.Own.Versions, binary+"@"+g.Artifacts.Versions.Of(binary))
 }
 
-// programsDigest returns the digest by which a host's binaries are compared. It covers only their versions.
-func (g *Goal) programsDigest(h *Host) string {
+// binariesDigest returns the digest by which a host's binaries are compared. It covers only their versions.
+func (g *Goal) binariesDigest(h *Host) string {
 	if len(h.Binaries) == 0 {
 		return h.NoBinaries
 	}
@@ -189,12 +189,12 @@ func (g *Goal) Links(h *Host) map[string]string {
 
 // MovedBy returns the component whose restart switches a binary's symlink to the new version. A component that crashes before then
 // restarts with its old version, and so is never newer than the server that it connects to.
-func (h *Host) MovedBy(program string) (model.Component, bool) {
-	if slices.Contains(runtime, program) || program == "ctr" {
-		program = model.Containerd.String()
+func (h *Host) MovedBy(binary string) (model.Component, bool) {
+	if slices.Contains(runtime, binary) || binary == "ctr" {
+		binary = model.Containerd.String()
 	}
 	for v, s := range h.Services {
-		if c := model.Component(v); s != nil && s.Version != "" && !h.Inputs.Pods[c] && c.String() == program {
+		if c := model.Component(v); s != nil && s.Version != "" && !h.Inputs.Pods[c] && c.String() == binary {
 			return c, true
 		}
 	}

@@ -71,7 +71,7 @@ func (g *Goal) AgentFiles(h *Host) []host.File {
 	if h.Node.ControlPlane || h.Node.Etcd {
 		minutes = 1
 	}
-	files := []host.File{{Path: at.Config, Content: asJSON(g.keepConfig(h)), Mode: 0o600},
+	files := []host.File{{Path: at.Config, Content: asJSON(g.timerConfig(h)), Mode: 0o600},
 		{Path: at.Service, Content: fmt.Appendf(nil, keepService, g.Want.Name, at.Binary), Mode: 0o644},
 		{Path: at.Timer, Content: fmt.Appendf(nil, keepTimer, minutes), Mode: 0o644}}
 	if dir := g.File.Spec.Keep.TextfileFolder; dir != "" {
@@ -181,7 +181,7 @@ func installed(files []host.File) model.Installed {
 	return model.Installed{Digest: service.DiskDigest(sums), Valid: true}
 }
 
-func (g *Goal) keepConfig(h *Host) agent.Config {
+func (g *Goal) timerConfig(h *Host) agent.Config {
 	c := agent.Config{Cluster: g.Want.Name, Host: h.Node.Name, Binary: h.Built.Binary(artifact.AgentBinary).SHA256,
 		ControlPlane: h.Node.ControlPlane,
 		Server:       h.Inputs.Endpoint(), Days: g.File.Spec.PKI.CertificateDays,
@@ -193,7 +193,7 @@ func (g *Goal) keepConfig(h *Host) agent.Config {
 		c.Keep.Backup = &spec.Backup{Recipients: b.Recipients, Directory: b.Directory, S3: onHost(b.S3, at.BackupCredentials, at.BackupCA)}
 		c.Keep.Snapshots.EveryHours, c.Kubernetes = g.File.Spec.Keep.Snapshots.EveryHours, g.Artifacts.Versions.Kubernetes
 	}
-	c.Certs = lists.Map(h.Certs, func(cert pki.Cert) agent.Cert { return g.kept(h, cert) })
+	c.Certs = lists.Map(h.Certs, func(cert pki.Cert) agent.Cert { return g.timerCert(h, cert) })
 	name := func(n topology.Node) string { return n.Name }
 	member := func(n topology.Node) string { return net.JoinHostPort(n.Address, g.Layout.Etcd.ClientPort) }
 	if c.ControlPlane {
@@ -214,8 +214,8 @@ func (g *Goal) keepConfig(h *Host) agent.Config {
 	return c
 }
 
-// kept describes a certificate for the maintenance timer: which service reads it, and at which address it is served.
-func (g *Goal) kept(h *Host, cert pki.Cert) agent.Cert {
+// timerCert describes a certificate for the maintenance timer: which service reads it, and at which address it is served.
+func (g *Goal) timerCert(h *Host, cert pki.Cert) agent.Cert {
 	at, c := g.Layout, agent.Cert{Name: cert.Name, Path: cert.Path, KeyPath: cert.KeyPath, Optional: cert.OnlyEnd}
 	own := func(port string) string { return net.JoinHostPort(h.Node.Address, port) }
 	local := func(port string) string { return net.JoinHostPort(layout.Loopback, port) }

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/render/clone"
 )
 
-// endOnly returns the certificates of adopted units, given a map from certificate path to key path. Only their expiry is checked.
-func endOnly(keys map[string]string) (out []pki.Cert) {
+// expiryOnly returns the certificates of adopted units, given a map from certificate path to key path. Only their expiry is checked.
+func expiryOnly(keys map[string]string) (out []pki.Cert) {
 	for _, at := range slices.Sorted(maps.Keys(keys)) {
 		out = append(out, pki.Cert{Name: path.Base(at), Path: at, KeyPath: keys[at], Issuer: pki.AnyCA, OnlyEnd: true})
 	}
@@ -39,7 +39,7 @@ func (g *Goal) memberCerts(h *Host) []pki.Cert {
 		own[cert] = key
 	}
 	delete(own, g.Layout.PKI.EtcdClient.Cert) // it is among the host's other certificates
-	return endOnly(own)
+	return expiryOnly(own)
 }
 
 // HasUnitCerts reports whether adopted units on a host have certificates. quorate knows those only from spec.adopted.certificates.

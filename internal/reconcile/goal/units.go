@@ -25,7 +25,7 @@ func (clonedHost) prepare(*Goal, *Host, HostTraits) {}
 // route has the host's nginx proxy all API servers, but not etcd.
 func (clonedHost) route(g *Goal, h *Host, _ model.Host, want *model.Host) {
 	if h.Services[model.Nginx] != nil {
-		want.Backends = model.Is(set(g.masters))
+		want.Backends = model.Is(set(g.controlPlanes))
 	}
 	want.EtcdBackends = model.Is(model.HostSet{})
 }
@@ -36,8 +36,8 @@ func (clonedHost) complete(g *Goal, h *Host, seen HostTraits) {
 }
 
 func (g *Goal) unitsHost(h *Host, seen HostTraits) {
-	h.Binaries, h.NoBinaries, h.Certs = nil, service.AsFound, endOnly(g.File.Spec.Adopted.Certificates)
-	g.foundVersions(h, seen)
+	h.Binaries, h.NoBinaries, h.Certs = nil, service.AsFound, expiryOnly(g.File.Spec.Adopted.Certificates)
+	g.wantAdoptedVersions(h, seen)
 }
 
 // handmadeHost is an adopted host with hand-written units.
@@ -51,7 +51,7 @@ func (handmadeHost) route(_ *Goal, _ *Host, is model.Host, want *model.Host) {
 	if is.Keys.Known() {
 		want.Keys = is.Keys
 	}
-	if leads(is.Via) || want.Roles.Has(model.NoNode) {
+	if hasRoute(is.Via) || want.Roles.Has(model.NoNode) {
 		want.Via = is.Via
 	}
 	want.EtcdBackends = is.EtcdBackends
@@ -76,11 +76,11 @@ func (g *Goal) keepProxy(h *Host, is model.Host, want *model.Host, have model.Cl
 		return
 	}
 	if behind, known := is.Backends.Get(); known && is.Runs(model.Nginx) {
-		if stay := g.staying(behind, have).With(g.joining(g.masters)...); !stay.IsEmpty() {
+		if stay := g.staying(behind, have).With(g.joining(g.controlPlanes)...); !stay.IsEmpty() {
 			want.Backends = model.Is(stay)
 		}
 	} else if g.restored && is.Components[model.Nginx].Disk.Is("") { // it was reinstalled
-		want.Backends = model.Is(set(g.masters))
+		want.Backends = model.Is(set(g.controlPlanes))
 	}
 }
 

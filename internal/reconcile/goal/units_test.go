@@ -57,20 +57,20 @@ func TestHandmade(t *testing.T) {
 	seen.Edit("cp1", func(h *model.Host) {
 		h.Backends, h.EtcdVia = model.Is(all), model.Is(model.Route{Kind: model.EachDirectly, Backends: all})
 	})
-	g.KeepFound(seen)
+	g.KeepObserved(seen)
 	stay := model.SetOf[model.HostID]("cp1", "cp2", "192.0.2.99")
 	if cp1 = g.Want.Hosts["cp1"]; !cp1.Backends.Is(stay) || !cp1.EtcdVia.Is(model.Route{Kind: model.EachDirectly, Backends: stay}) {
 		t.Errorf("its balancer is to lead to %s, its API server to %s", cp1.Backends, cp1.EtcdVia)
 	}
 	proxied := model.Is(model.Route{Kind: model.LocalBalancer})
 	seen.Edit("cp2", func(h *model.Host) { h.EtcdVia = proxied })
-	if g.KeepFound(seen); g.Want.Hosts["cp2"].EtcdVia != proxied {
+	if g.KeepObserved(seen); g.Want.Hosts["cp2"].EtcdVia != proxied {
 		t.Errorf("an API server that reaches etcd through a proxy is to use %s", g.Want.Hosts["cp2"].EtcdVia)
 	}
 	// A new host is not a node either, gets none of quorate's components, and is added to every list.
 	g = build(t, handmadeFile+"    - {name: cp4, address: 192.0.2.14, roles: [control-plane]}\n", nil)
 	seen.Put("cp4", model.Host{EtcdVia: model.Is(model.Route{}), Backends: model.Is(model.HostSet{})})
-	g.KeepFound(seen)
+	g.KeepObserved(seen)
 	every := model.SetOf[model.HostID]("cp1", "cp2", "cp4")
 	cp4, h := g.Want.Hosts["cp4"], g.Hosts["cp4"]
 	if cp4.Roles.Node() || len(h.Binaries)+len(h.Images)+len(h.Certs) > 0 || !h.Services[model.Etcd].IsAdopted() ||

@@ -13,15 +13,15 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// way returns the nodes' desired route to the API servers, which depends on the kind of load balancer.
-func way(sc component.Inputs) model.Route {
-	switch sc.Spec.LoadBalancer.Kind {
+// apiRoute returns the nodes' desired route to the API servers, which depends on the kind of load balancer.
+func apiRoute(in component.Inputs) model.Route {
+	switch in.Spec.LoadBalancer.Kind {
 	case spec.NoBalancer:
-		return model.Route{Kind: model.FixedServer, Backends: set(sc.APIServers[:1])}
+		return model.Route{Kind: model.FixedServer, Backends: set(in.APIServers[:1])}
 	case spec.HAProxyBalancer:
 		return model.Route{Kind: model.SharedAddress}
 	case spec.ExternalBalancer:
-		return model.Route{Kind: model.SharedBalancer, Backends: set(sc.APIServers)}
+		return model.Route{Kind: model.SharedBalancer, Backends: set(in.APIServers)}
 	}
 	return model.Route{Kind: model.LocalBalancer}
 }
@@ -41,12 +41,12 @@ func (g *Goal) skipKubeletVersions() {
 }
 
 // want converts a host's goal to the planner's model.
-func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
+func (g *Goal) want(h *Host, in component.Inputs) model.Host {
 	m := model.Host{
 		Roles: g.roles(h.Node), Address: h.Node.Address, PodCIDR: h.Node.PodCIDR, Pinned: h.pinned, KeepsPods: !g.File.Spec.Upgrade.Drains(),
 		Reached: model.Is(true), Obstacle: model.Is(""), Packages: model.Is(model.Set[string]{}),
 		System:   h.System.State(),
-		Binaries: model.Is(g.programsDigest(h)),
+		Binaries: model.Is(g.binariesDigest(h)),
 		Images:   model.Is(model.SetOf(h.Images...)),
 		Keys:     model.Is(model.PublicKeys),
 		Certs:    model.Valid(CertsDigest(h.Certs)),
@@ -64,7 +64,7 @@ func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 	}
 	if h.Node.ControlPlane {
 		m.Keys, m.ServesName = model.Is(model.SharedKeys), model.Is(true)
-		m.EtcdVia, m.Ready = model.Is(model.Route{Kind: model.EachDirectly, Backends: set(sc.EtcdMembers)}), model.Is(true)
+		m.EtcdVia, m.Ready = model.Is(model.Route{Kind: model.EachDirectly, Backends: set(in.EtcdMembers)}), model.Is(true)
 		if h.Inputs.Pods[model.Etcd] { // with kubeadm, an API server uses only its local member
 			m.EtcdVia = model.Is(model.Route{Kind: model.EachDirectly, Backends: set([]topology.Node{h.Node})})
 		}
@@ -75,18 +75,18 @@ func (g *Goal) want(h *Host, sc component.Inputs) model.Host {
 	if h.Node.LoadBalancer {
 		m.Backends, m.EtcdBackends = model.Is(model.HostSet{}), model.Is(model.HostSet{})
 		if h.Services[model.HAProxy] != nil || h.Services[model.Balancer] != nil {
-			m.Backends = model.Is(set(sc.APIServers))
+			m.Backends = model.Is(set(in.APIServers))
 		}
 	}
 	m.VIPHeld, m.Router = model.Is(h.Inputs.Holds()), model.Is(h.Inputs.Holds() && h.Services[model.Balancer] != nil)
 	if m.Roles.Node() {
-		m.Backends, m.EtcdBackends = model.Is(set(sc.APIServers)), model.Is(model.HostSet{})
-		by := way(sc)
+		m.Backends, m.EtcdBackends = model.Is(set(in.APIServers)), model.Is(model.HostSet{})
+		by := apiRoute(in)
 		if m.Via = model.Is(by); by.Kind != model.LocalBalancer {
 			m.Backends = model.Is(model.HostSet{})
 		}
-		if sc.EtcdBalanced() && h.Node.ControlPlane {
-			m.EtcdVia, m.EtcdBackends = model.Is(model.Route{Kind: model.LocalBalancer}), model.Is(set(sc.EtcdMembers))
+		if in.EtcdBalanced() && h.Node.ControlPlane {
+			m.EtcdVia, m.EtcdBackends = model.Is(model.Route{Kind: model.LocalBalancer}), model.Is(set(in.EtcdMembers))
 		}
 		if h.Node.ControlPlane {
 			m.Via = model.Is(model.Route{Kind: model.OwnServer})

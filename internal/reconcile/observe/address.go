@@ -132,7 +132,7 @@ func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) s
 	why, check := cmp.Or(g.NoMove(h, m.Gone), notInTurn(g, h, m, f)), o.MoveChecks[id]
 	switch member := o.Etcd.Members[id]; {
 	case !f.Has(address):
-		return "" // inTheWay reports that
+		return "" // hostProblems reports that
 	case check.Clone != "":
 		return fmt.Sprintf("the machine at its previous address %s still presents a certificate for %s, so one of the two is a clone; "+
 			"power off the one that should not be %[2]s, and give the other one's address in the file", check.Clone, id)

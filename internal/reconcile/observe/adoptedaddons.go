@@ -14,20 +14,20 @@ import (
 
 // adoptedAddons sets the state of the add-ons that are edited rather than rendered.
 func (o *Observation) adoptedAddons(g *goal.Goal, c *model.Cluster) {
-	c.Addons[addon.AddonKubeadm] = o.entered(g)
+	c.Addons[addon.AddonKubeadm] = o.kubeadmConfigState(g)
 	if _, wanted := g.Want.Addons[addon.AddonKubeProxy]; wanted { // only its server is compared
 		c.Addons[addon.AddonKubeProxy] = model.Valid(service.AsFound)
 	}
 }
 
-// entered checks whether kubeadm's configuration has the SANs and flags in the cluster file. A SAN that the adopted certificates already
-// have need not be in it.
-func (o *Observation) entered(g *goal.Goal) model.Known[model.Installed] {
+// kubeadmConfigState checks whether kubeadm's configuration has the SANs and flags in the cluster file. A SAN that the adopted certificates
+// already have need not be in it.
+func (o *Observation) kubeadmConfigState(g *goal.Goal) model.Known[model.Installed] {
 	cc, err := kubeadm.Read(o.API.KubeadmConfig)
 	if err != nil {
 		return model.Unknown[model.Installed](err.Error())
 	}
-	lacks := o.unentered(g, cc)
+	lacks := o.missingVersions(g, cc)
 	for _, san := range g.File.Spec.CertSANs {
 		if !slices.Contains(cc.APIServer.CertSANs, san) && !o.certified(g, san) {
 			lacks = append(lacks, san)

@@ -53,9 +53,9 @@ func (v *APIView) Possible(want int) int {
 	return min(want, max(1, nodes))
 }
 
-// keptHosts returns the hosts in a cluster file that is stored in the cluster. It parses nothing else, because the file may be from
+// appliedHosts returns the hosts in a cluster file that is stored in the cluster. It parses nothing else, because the file may be from
 // another version of quorate, and a parse error would discard the whole API view.
-func keptHosts(text []byte) ([]kubeapi.Departed, error) {
+func appliedHosts(text []byte) ([]kubeapi.Departed, error) {
 	var file struct {
 		Spec struct {
 			Adopted struct{ Hosts []string }
@@ -81,7 +81,7 @@ func keptHosts(text []byte) ([]kubeapi.Departed, error) {
 func (v *APIView) CompareKept(file *spec.Cluster, text []byte, list []kubeapi.Departed) error {
 	v.Applied, v.Masters, v.Conflict = nil, nil, otherNetwork(text, file.Spec.Network)
 	v.endpoints = appliedEndpoints(text)
-	old, err := keptHosts(text)
+	old, err := appliedHosts(text)
 	if err != nil {
 		return fmt.Errorf("kube-system/quorate-cluster: %w", err)
 	}
@@ -124,8 +124,8 @@ func (v APIView) Left(id model.HostID) (kubeapi.Departed, bool) {
 }
 
 // noted returns whether the cluster has a record that the host was removed.
-func (v APIView) noted(id model.HostID, minted model.Known[bool]) model.Known[bool] {
-	if v.Err != nil && !minted.Is(false) {
+func (v APIView) noted(id model.HostID, created model.Known[bool]) model.Known[bool] {
+	if v.Err != nil && !created.Is(false) {
 		return model.Unknown[bool](v.Err.Error())
 	}
 	_, left := v.Left(id)
@@ -150,10 +150,10 @@ func compare(kept []kubeapi.Departed, file *spec.Cluster) (gone []kubeapi.Depart
 	return gone, elsewhere
 }
 
-func (v APIView) node(g *goal.Goal, id model.HostID, minted model.Known[bool]) model.NodeState {
+func (v APIView) node(g *goal.Goal, id model.HostID, created model.Known[bool]) model.NodeState {
 	no := model.NodeState{Registered: model.Is(false), Ready: model.Is(false), Configured: model.Is(false), Drained: model.Is(false)}
 	if v.Err != nil {
-		if minted.Is(false) {
+		if created.Is(false) {
 			return no
 		}
 		u := model.Unknown[bool](v.Err.Error())

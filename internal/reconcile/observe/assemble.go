@@ -29,7 +29,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 		o.Shared = nil // issue nothing from either set of keys
 	}
 	c.Conflict, c.Leader = cmp.Or(c.Conflict, o.Etcd.Conflict, o.API.Conflict), o.Etcd.Leader()
-	c.CAsCreated, c.Generations = keys.minted(g), keys.generations()
+	c.CAsCreated, c.Generations = keys.created(g), keys.generations()
 	for id, f := range o.Facts {
 		w, wanted := g.Want.Hosts[id]
 		h := model.Host{Roles: w.Roles, Address: w.Address, PodCIDR: w.PodCIDR, Origin: o.originOf(g, id)}
@@ -45,7 +45,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 		} else if why := o.replacedBy(g, id, f); why != "" {
 			h = unreached(h, why)
 		} else {
-			seen(&h, g, o, id, withoutExternalNginx(g, f), keys, now)
+			assembleHost(&h, g, o, id, withoutExternalNginx(g, f), keys, now)
 		}
 		h.Etcd.Member = o.Etcd.member(id, f)
 		h.Node = o.API.reported(id, o.API.node(g, id, c.CAsCreated), h.Components[model.Kubelet].Version)
@@ -59,10 +59,10 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	c.ExpiredCA.StillLoaded = o.runsWithExpiredEtcdCA(g, c, now)
 	c.JoinedWorkers, c.KeysUnpacked = o.joinedWorkers(g), keys.unpacked(g)
 	c.Published = o.API.published(c.CAsCreated)
-	o.held(g, &c)
+	o.noteVIPHeld(g, &c)
 	o.kubeVIP(g, &c, now)
 	o.fixedClients(g, &c)
-	unheardPast(&c)
+	discountEndpointTests(&c)
 	for name := range g.Want.Addons {
 		switch {
 		case o.API.Err == nil && o.API.Addons != nil:
@@ -79,7 +79,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	return c
 }
 
-func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts, keys Keyring, now time.Time) {
+func assembleHost(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts, keys Keyring, now time.Time) {
 	want := g.Host(id)
 	h.Reached = model.Is(true)
 	what, left := obstacle(g, o, id, f), leftOut(g, o, id, f)
@@ -89,7 +89,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	h.Obstacle, h.LeftOut = model.Is(what), left
 	h.Packages = model.Is(model.SetOf(f.Lacks...))
 	h.System = systemState(want, f)
-	h.Binaries = programs(g, want, f)
+	h.Binaries = binariesState(g, want, f)
 	h.Spares = spares(g, want, f.Brought)
 	h.Images = model.Is(model.SetOf(lists.Where(want.Images, func(i string) bool { return slices.Contains(f.Images, i) })...))
 	if f.ImagesErr != "" && len(want.Images) > 0 {
@@ -110,7 +110,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 	h.Etcd.Recovery = o.recoveryState(id, f)
 	o.moving(h, g, id, f)
 	h.Etcd.Healthy = model.Is(f.EtcdHealth || f.EtcdLocal && (o.Etcd.servingLearner(id) || o.awaitsDisarm(id, f)))
-	if f.EtcdMute {
+	if f.EtcdTimedOut {
 		h.Etcd.Healthy = model.Unknown[bool]("its etcd did not respond locally in time")
 	}
 	h.Ready, h.Agent, h.Recorder = model.Is(f.Readyz), f.Agent.Timer, f.Agent.Recorder
@@ -134,7 +134,7 @@ func seen(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspec
 		h.EndpointUp = t.Known()
 	}
 	h.EtcdUnresponsive = model.Is(o.HostsAt(g, o.withoutLeaderless(g, f.EtcdUnresponsive)))
-	o.ways(h, g, id, f)
+	o.noteRoutes(h, g, id, f)
 	h.Clean = model.Is(f.Marker == "" && len(f.Links) == 0 && !f.Data)
 	noteAdoption(h, g, f)
 }
@@ -202,9 +202,9 @@ func stopped(u service.State) model.ComponentState {
 	return out
 }
 
-// programs returns the digest of the installed binaries' versions. A symlink that switches with its component's restart may still point
-// to the old version.
-func programs(g *goal.Goal, want *goal.Host, f inspect.Facts) model.Known[string] {
+// binariesState returns the digest of the installed binaries' versions. A symlink that switches with its component's restart may still
+// point to the old version.
+func binariesState(g *goal.Goal, want *goal.Host, f inspect.Facts) model.Known[string] {
 	if len(want.Binaries) == 0 && (want.CopiedList == "" || f.Sums[want.CopiedList] != "") {
 		return model.Is(want.NoBinaries)
 	}

@@ -58,10 +58,10 @@ func behindHTTPProxy(g *goal.Goal, o *Observation, h *goal.Host, f inspect.Facts
 // outsideProxy returns kube-proxy's server when the load balancer is external. It is known only if kube-proxy still connects through one
 // of quorate's load balancers, or to the previous address of an API server.
 func (o *Observation) outsideProxy(g *goal.Goal, f inspect.Facts) model.Known[string] {
-	door := f.Up(model.Nginx) || f.Up(model.Balancer)
+	hasLB := f.Up(model.Nginx) || f.Up(model.Balancer)
 	for _, p := range f.ProxyPeers {
 		host, _, err := net.SplitHostPort(p)
-		if err == nil && (door && inspect.Loopback(host) || slices.Contains(o.virtual(g), host) || g.MovedFrom(host) != "") {
+		if err == nil && (hasLB && inspect.Loopback(host) || slices.Contains(o.virtualIPs(g), host) || g.MovedFrom(host) != "") {
 			return model.Is(p)
 		}
 	}
@@ -73,8 +73,8 @@ func runsProxyPod(g *goal.Goal, f inspect.Facts) bool {
 	return g.Layout.Origins[model.KubeProxy].Pod() && f.Up(model.Kubelet)
 }
 
-// UnheardProxy reports whether some node has a running kubelet, but no observed connection from its kube-proxy pod.
-func (o *Observation) UnheardProxy() bool {
+// HasUnobservedProxy reports whether some node has a running kubelet, but no observed connection from its kube-proxy pod.
+func (o *Observation) HasUnobservedProxy() bool {
 	return slices.ContainsFunc(o.Goal.IDs(), func(id model.HostID) bool {
 		f, seen := o.Facts[id]
 		return seen && f.Err == nil && runsProxyPod(o.Goal, f) && len(f.ProxyPeers) == 0

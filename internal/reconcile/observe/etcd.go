@@ -30,18 +30,18 @@ type EtcdView struct {
 
 // Nobody returns the error for when no server of a kind responds. It distinguishes hosts that could not be queried.
 func (ob *Observation) Nobody(what string, of func(*goal.Host) bool) error {
-	asked, away := 0, 0
+	queried, away := 0, 0
 	for _, id := range ob.Goal.IDs() {
 		switch {
 		case !of(ob.Goal.Hosts[id]):
 		case ob.Facts[id].Err != nil:
 			away++
 		default:
-			asked++
+			queried++
 		}
 	}
 	switch {
-	case asked == 0 && away > 0:
+	case queried == 0 && away > 0:
 		return fmt.Errorf("no %s could be queried", what)
 	case away > 0:
 		return fmt.Errorf("no %s responds among those that could be queried", what)
@@ -93,7 +93,7 @@ func (ob *Observation) Identify(addresses map[string]model.HostID) {
 			continue
 		}
 		v.Members[id], v.Learners[id] = m, m.Learner
-		if status, answered := v.Status[was]; answered {
+		if status, responded := v.Status[was]; responded {
 			v.Status[id] = status
 		}
 		delete(v.Members, was)

@@ -59,9 +59,9 @@ func (t Tried) Known() model.Known[bool] {
 	return model.Is(t.Answers).Because(t.Why)
 }
 
-// unheard returns the obstacle for a new host that gets no response from the endpoint. Refused connections are fine, since the load
+// endpointProblem returns the obstacle for a new host that gets no response from the endpoint. Refused connections are fine, since the load
 // balancer may have no backends yet.
-func unheard(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f inspect.Facts) string {
+func endpointProblem(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f inspect.Facts) string {
 	t, tried := o.Tried[id]
 	if !tried || !t.Silent || f.Marker != "" || h.Node.LoadBalancer {
 		return ""
@@ -79,9 +79,9 @@ func unheard(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f insp
 		"refuse them while those servers do not respond", g.File.Spec.ControlPlaneEndpoint, t.Why, strings.Join(g.Servers(), ", "))
 }
 
-// unheardPast marks failed tests that bypassed quorate's load balancers as unknown while no API server is serving, because they then
-// prove nothing about the external one.
-func unheardPast(c *model.Cluster) {
+// discountEndpointTests marks failed tests that bypassed quorate's load balancers as unknown while no API server is serving, because they
+// then prove nothing about the external one.
+func discountEndpointTests(c *model.Cluster) {
 	if len(c.Serving()) > 0 {
 		return
 	}

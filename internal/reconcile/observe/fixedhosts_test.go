@@ -79,7 +79,7 @@ func TestRoutesToSecondAddresses(t *testing.T) {
 		o := &Observation{Goal: g, Facts: hostFacts{"cp1": c.cp1}}
 		f := o.Facts[c.from]
 		f.Server = "https://" + public + ":" + c.port
-		if got := o.apiWay(g, c.from, f); got.Or(model.Route{}).Kind != c.want {
+		if got := o.apiRoute(g, c.from, f); got.Or(model.Route{}).Kind != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

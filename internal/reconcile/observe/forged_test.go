@@ -21,10 +21,10 @@ import (
 )
 
 // here returns a host whose commands run on this machine, with the test's binaries first on the PATH. The probe is read-only.
-func here(t *testing.T, programs map[string]string) host.Host {
+func here(t *testing.T, binariesState map[string]string) host.Host {
 	t.Helper()
 	bin := t.TempDir()
-	for name, text := range programs {
+	for name, text := range binariesState {
 		testenv.WriteFile(t, filepath.Join(bin, name), "#!/bin/sh\n"+text, 0o755)
 	}
 	h := hosttest.New("cp1")

@@ -41,6 +41,6 @@ func foreignCert(cert *x509.Certificate, ca []byte, node string) string {
 }
 
 // signed reports whether a certificate is signed by one of the CAs in a PEM bundle.
-func signed(cert *x509.Certificate, authorities []byte) bool {
-	return slices.ContainsFunc(pki.Certificates(authorities), func(ca *x509.Certificate) bool { return cert.CheckSignatureFrom(ca) == nil })
+func signed(cert *x509.Certificate, bundle []byte) bool {
+	return slices.ContainsFunc(pki.Certificates(bundle), func(ca *x509.Certificate) bool { return cert.CheckSignatureFrom(ca) == nil })
 }

@@ -95,8 +95,8 @@ func (k Keyring) Candidate(g *goal.Goal) *pki.Shared {
 		return nil
 	}
 	for id, h := range g.Hosts {
-		f, asked := k.facts[id]
-		if h.Node.ControlPlane && (!asked || f.Err != nil || k.partial[id]) {
+		f, queried := k.facts[id]
+		if h.Node.ControlPlane && (!queried || f.Err != nil || k.partial[id]) {
 			return nil
 		}
 	}
@@ -108,8 +108,8 @@ func (k Keyring) Candidate(g *goal.Goal) *pki.Shared {
 	return one
 }
 
-// minted returns whether the keys exist anywhere. If none were found but a control plane node was not observed, that is unknown.
-func (k Keyring) minted(g *goal.Goal) model.Known[bool] {
+// created returns whether the keys exist anywhere. If none were found but a control plane node was not observed, that is unknown.
+func (k Keyring) created(g *goal.Goal) model.Known[bool] {
 	if k.Shared != nil || len(k.partial) > 0 || len(k.public) > 0 {
 		return model.Is(true)
 	}

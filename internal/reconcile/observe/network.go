@@ -18,8 +18,8 @@ import (
 // tunnels returns a note if pod traffic crosses a router, and so needs VXLAN.
 func (o *Observation) tunnels() []string {
 	for _, id := range o.Have.Critical() {
-		sc := o.Goal.Host(id).Inputs
-		if far := sc.Tunnelled(); len(far) > 0 && !sc.Spec.Network.Tunnel {
+		in := o.Goal.Host(id).Inputs
+		if far := in.Tunnelled(); len(far) > 0 && !in.Spec.Network.Tunnel {
 			return []string{fmt.Sprintf("some hosts, such as %s and %s, are separated by a router, so traffic between their pods uses VXLAN; "+
 				"allow UDP port %s between all nodes", id, far[0].Name, component.TunnelPort)}
 		}

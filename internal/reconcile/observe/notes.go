@@ -21,13 +21,13 @@ import (
 
 // Notes returns what the reader of a plan should know, and no step takes care of.
 func (o *Observation) Notes() []string {
-	return slices.Concat(o.MissingKeys(), o.NoEncryptionKey(), o.JoinedByOthers(), o.outsideLearns(), o.formerEndpointClients(),
+	return slices.Concat(o.MissingKeys(), o.NoEncryptionKey(), o.JoinedByOthers(), o.externalLBNotes(), o.formerEndpointClients(),
 		o.ExpiredKubeconfigs(time.Now()))
 }
 
 // ChangeNotes returns additional notes for a plan that has steps.
 func (o *Observation) ChangeNotes() []string {
-	return slices.Concat(o.wayBack(), o.tunnels(), o.emptyEtcd(), o.knownFlaws(), o.kubeVIPFailover())
+	return slices.Concat(o.rollbackNote(), o.tunnels(), o.emptyEtcd(), o.knownFlaws(), o.kubeVIPFailover())
 }
 
 // knownFlaws warns before a cluster is created with a vulnerable component.
@@ -38,8 +38,8 @@ func (o *Observation) knownFlaws() []string {
 	return nil
 }
 
-// outsideLearns lists the API servers that the operator must add to an external load balancer, or remove from it.
-func (o *Observation) outsideLearns() []string {
+// externalLBNotes lists the API servers that the operator must add to an external load balancer, or remove from it.
+func (o *Observation) externalLBNotes() []string {
 	if o.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer || len(o.Have.Serving())+len(o.Moves()) == 0 ||
 		o.Have.KubeVIP.Address != "" {
 		return nil

@@ -29,16 +29,16 @@ type Observation struct {
 	Searches map[model.HostID]Search
 	// MoveChecks has an entry for each host whose move has not begun.
 	MoveChecks map[model.HostID]MoveCheck
-	Silent     map[model.HostID]bool // the hosts whose response is overdue; they get no further queries
+	Pending    map[model.HostID]bool // the hosts whose response is overdue; they get no further queries
 }
 
 // Assemble builds Have from the facts. It also completes Goal.Want, since adopted components are desired as they are.
 func (o *Observation) Assemble(now time.Time) {
 	o.Have = assemble(o.Goal, o, now)
 	o.Goal.Moves = o.AcceptedMoves()
-	o.Goal.KeepFound(o.Have)
+	o.Goal.KeepObserved(o.Have)
 	o.Goal.KeepPublished(o.Have.Published, o.leaves)
-	o.unlike(&o.Have, o.Goal)
+	o.markOutdatedLists(&o.Have, o.Goal)
 	o.noteFollowers(&o.Have, o.Goal)
 	goal.Recovering(&o.Have, o.Goal.Want)
 }
@@ -74,7 +74,7 @@ func (o *Observation) Late() (ids []model.HostID) {
 }
 
 // Overdue reports whether the observation did not wait for the host's response, so that its facts are from an earlier one.
-func (o *Observation) Overdue(id model.HostID) bool { return o.Silent[id] }
+func (o *Observation) Overdue(id model.HostID) bool { return o.Pending[id] }
 
 // LoggedIn returns the hosts in the file that responded over SSH, sorted.
 func (o *Observation) LoggedIn() []model.HostID {

@@ -34,10 +34,10 @@ func obstacle(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) st
 	if !wanted || h.Origin == model.Elsewhere {
 		return ""
 	}
-	if why := cmp.Or(stranger(g, o, id, f), unfit(g, o, id, f)); why != "" {
+	if why := cmp.Or(wrongMachine(g, o, id, f), unfit(g, o, id, f)); why != "" {
 		return why
 	}
-	return strings.Join(inTheWay(g, o, h, id, f), "; also: ")
+	return strings.Join(hostProblems(g, o, h, id, f), "; also: ")
 }
 
 // unfit returns why what is installed on a machine does not fit its entry in the file, or "".
@@ -118,8 +118,8 @@ func noControlPlane(g *goal.Goal, id model.HostID, f inspect.Facts) string {
 		"If it was a control plane node, restore its " + at.Dir + " first, or remove it from the file and apply, then add it again"
 }
 
-// inTheWay returns all problems that must be fixed on a machine before it can be set up as this host.
-func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f inspect.Facts) (whys []string) {
+// hostProblems returns all problems that must be fixed on a machine before it can be set up as this host.
+func hostProblems(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f inspect.Facts) (whys []string) {
 	note := func(format string, args ...any) { whys = append(whys, fmt.Sprintf(format, args...)) }
 	if got := spec.ArchOf(f.Arch); got == "" {
 		note("its CPU architecture is %s; hosts must be amd64 or arm64", f.Arch)
@@ -137,8 +137,8 @@ func inTheWay(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f ins
 		note("its etcd does not keep its data in %s; set spec.adopted.paths.etcdData to the directory on the host (for a static pod, the "+
 			"volume's hostPath) or, if the members differ, make %[1]s a symbolic link to it", g.Layout.Etcd.Data)
 	}
-	network := lists.Without([]string{unfitNetwork(h, f), noInterface(g, h, f), heldByOthers(g, h, f)}, []string{""})
-	return slices.Concat(whys, network, unready(g, o, id, f), taken(g, h, f), soleElsewhere(g, o, h, f),
+	network := lists.Without([]string{unfitNetwork(h, f), noInterface(g, h, f), unmanagedVIP(g, h, f)}, []string{""})
+	return slices.Concat(whys, network, unready(g, o, id, f), portConflicts(g, h, f), soleElsewhere(g, o, h, f),
 		behindHTTPProxy(g, o, h, f), lists.Map(SecondManifests(h, f), finding.Finding.Summary))
 }
 
@@ -152,7 +152,7 @@ func unready(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) []s
 		swap = "swap is on, which prevents the kubelet from starting; run `swapoff -a` and remove it from /etc/fstab, or set " +
 			"kubeletConfiguration.failSwapOn: false"
 	}
-	return lists.Without([]string{unheard(g, o, g.Hosts[id], id, f), swap, twin(g, o, id, f, false)}, []string{""})
+	return lists.Without([]string{endpointProblem(g, o, g.Hosts[id], id, f), swap, duplicateMachineID(g, o, id, f, false)}, []string{""})
 }
 
 // noInterface reports a candidate for the virtual IP that has no interface to announce it on. The default is the interface with the
@@ -170,10 +170,10 @@ func noInterface(g *goal.Goal, h *goal.Host, f inspect.Facts) string {
 		h.Node.Address, on, lb.VIP.Prefix().Addr())
 }
 
-// heldByOthers reports a virtual IP that an unmanaged Keepalived or kube-vip holds. It would keep the address alongside quorate's, and
+// unmanagedVIP reports a virtual IP that an unmanaged Keepalived or kube-vip holds. It would keep the address alongside quorate's, and
 // they would take each other's connections. The PID check covers a retired load balancer of quorate's, which has no unit file, but holds
 // the address until its last connection ends.
-func heldByOthers(g *goal.Goal, h *goal.Host, f inspect.Facts) string {
+func unmanagedVIP(g *goal.Goal, h *goal.Host, f inspect.Facts) string {
 	vip := g.File.Spec.VIPAddress()
 	if !h.Inputs.Holds() || !slices.Contains(f.Addresses, vip) || slices.ContainsFunc([]model.Component{model.Balancer, model.Keepalived},
 		func(v model.Component) bool { return f.Services[v].Installed || f.Services[v].PID != 0 }) {
@@ -191,7 +191,7 @@ func leftOut(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) str
 	switch h, wanted := g.Hosts[id]; {
 	case !wanted:
 	case !h.Origin.Found():
-		return twin(g, o, id, f, true)
+		return duplicateMachineID(g, o, id, f, true)
 	case h.Origin == model.FoundPods:
 		_, left := onlyWorker(g, o, id, f)
 		return left
@@ -203,9 +203,9 @@ func leftOut(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) str
 // restored.
 const NewMachineID = "rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup; reboot"
 
-// twin finds another host with the same machine ID as a new one. setUp selects whether to search the hosts that are set up, or the other
-// new ones. A host that is already set up is never blamed, since the other may have copied its ID.
-func twin(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts, setUp bool) string {
+// duplicateMachineID finds another host with the same machine ID as a new one. setUp selects whether to search the hosts that are set up,
+// or the other new ones. A host that is already set up is never blamed, since the other may have copied its ID.
+func duplicateMachineID(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts, setUp bool) string {
 	if f.Marker != "" || f.MachineID == "" {
 		return ""
 	}
@@ -245,8 +245,8 @@ func (o *Observation) SameMachines() (sets [][]model.HostID) {
 	return sets
 }
 
-// stranger detects a machine that was set up as a different host of the cluster, or whose name the cluster knows as another machine.
-func stranger(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
+// wrongMachine detects a machine that was set up as a different host of the cluster, or whose name the cluster knows as another machine.
+func wrongMachine(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
 	if other := OtherHost(g, id, f); other != "" {
 		h, _ := g.File.Host(string(id))
 		return fmt.Sprintf("the machine at %s is %s, not %s; correct the addresses of both in the file", h.Address, other, id)

@@ -238,11 +238,11 @@ func TestPortOfARestartedPod(t *testing.T) {
 	h.Services[model.ControllerManager] = &service.Service{Kind: service.StaticPods{}}
 	port := g.Layout.Ports(model.ControllerManager)[0]
 	f := inspect.Facts{Listeners: []inspect.Listener{{Port: port, Process: "kube-controller", PID: 9161, Unit: inspect.PodsGroup}}}
-	if why := taken(g, h, f); len(why) > 0 {
+	if why := portConflicts(g, h, f); len(why) > 0 {
 		t.Error(why)
 	}
 	f.Listeners[0].Unit = ""
-	if why := taken(g, h, f); len(why) != 1 || !strings.Contains(why[0], "in use by kube-controller (pid 9161)") {
+	if why := portConflicts(g, h, f); len(why) != 1 || !strings.Contains(why[0], "in use by kube-controller (pid 9161)") {
 		t.Errorf("somebody else's process: %q", why)
 	}
 }
@@ -262,7 +262,7 @@ func TestAllObstaclesAtOnce(t *testing.T) {
 }
 
 // Keepalived needs an interface: the one with the host's own address, or the one in the file.
-func TestInterfaceOfTheVirtualAddress(t *testing.T) {
+func TestInterfaceOfTheVirtualIP(t *testing.T) {
 	o := observetest.Three(t)
 	o.File.Spec.Hosts = append(o.File.Spec.Hosts, spec.Host{Name: "lb1", Address: "192.0.2.41", InternalAddress: "192.0.2.41",
 		Roles: []string{spec.RoleLoadBalancer}})

@@ -31,7 +31,7 @@ func TestOutsideFacts(t *testing.T) {
 }
 
 // A manual entry for the name may exist besides quorate's. The name then resolves to both, and quorate's entry determines the route.
-func TestWayBesideAnotherLine(t *testing.T) {
+func TestRouteBesideAnotherLine(t *testing.T) {
 	f := inspect.Facts{Server: "https://" + pastEndpoint, Resolved: []string{layout.Loopback, "192.0.2.99"}}
 	for block, want := range map[string]model.RouteKind{
 		topology.HostsBlock(pastEndpoint, layout.Loopback, nil): model.LocalBalancer,
@@ -39,7 +39,7 @@ func TestWayBesideAnotherLine(t *testing.T) {
 	} {
 		f.HostsBlock = block
 		o := pastObservation(t, f)
-		if got := o.apiWay(o.Goal, "cp2", f); got.Or(model.Route{}).Kind != want {
+		if got := o.apiRoute(o.Goal, "cp2", f); got.Or(model.Route{}).Kind != want {
 			t.Errorf("with %q it goes by %v, not %v", block, got, want)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// taken finds unmanaged processes on ports that the host's components need.
-func taken(g *goal.Goal, h *goal.Host, f inspect.Facts) (whys []string) {
+// portConflicts finds unmanaged processes on ports that the host's components need.
+func portConflicts(g *goal.Goal, h *goal.Host, f inspect.Facts) (whys []string) {
 	for v := range model.NumComponents {
 		if h.Services[v] == nil || f.Up(v) || f.Services[v].Moving {
 			continue

@@ -18,8 +18,9 @@ func (o *Observation) leaves(address string) bool {
 	return o.Goal.Departs(id, seen && !o.unlisted(o.Goal, id))
 }
 
-// unlike marks the adopted configurations that list a host that is leaving, or lack one that is joining. Otherwise they count as desired.
-func (o *Observation) unlike(c *model.Cluster, g *goal.Goal) {
+// markOutdatedLists marks the adopted configurations that list a host that is leaving, or lack one that is joining. Otherwise they count as
+// desired.
+func (o *Observation) markOutdatedLists(c *model.Cluster, g *goal.Goal) {
 	for id, want := range g.Want.Hosts {
 		h := c.Hosts[id]
 		if !h.Up() {

@@ -111,8 +111,8 @@ func (o *Observation) Supersede() {
 		}
 		if f.Readyz && slices.ContainsFunc(f.EtcdServers, func(a string) bool {
 			who := o.at(o.Goal, a)
-			asked := o.Facts[who]
-			return asked.Superseded && asked.Up(model.Etcd) && o.Fence(id)[who] == nil
+			member := o.Facts[who]
+			return member.Superseded && member.Up(model.Etcd) && o.Fence(id)[who] == nil
 		}) {
 			f.Readyz = false
 		}

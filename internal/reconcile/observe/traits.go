@@ -25,7 +25,7 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 	for _, f := range facts {
 		past = append(past, f.SupersededIDs()...)
 	}
-	routes, ways := routesOf(file, facts)
+	routes, gateways := routesOf(file, facts)
 	for id, f := range facts {
 		if cidr := inspect.Subnet(f.Conflist); cidr != "" {
 			n, isNode := nodes[id]
@@ -33,7 +33,7 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 			s := goal.HostTraits{PodCIDR: cidr, NodePodCIDR: n.PodCIDR, NodeSince: n.Since}
 			if pods := isNode || len(nodes) == 0 || f.Up(model.Kubelet); pods && f.Err == nil {
 				second, _ := file.Spec.Network.SecondCIDR(cidr) // on error, no host has a route to it
-				s.Address, s.SecondAddress = cmp.Or(n.Address, ways[cidr]), ways[second]
+				s.Address, s.SecondAddress = cmp.Or(n.Address, gateways[cidr]), gateways[second]
 			}
 			out[id] = s
 		}
@@ -53,10 +53,10 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 		s.ServesAPIPort = slices.ContainsFunc(f.Listeners, func(l inspect.Listener) bool {
 			return l.Port == at.APIServer.Port && l.Unit == at.Unit(model.Balancer)
 		})
-		_, asked := facts[model.HostID(h.Name)]
-		s.NamesLoopback = s.NamesLoopback || !asked // so that the first inspection covers a quorate-lb that may be there
-		s.NewMember = asked && f.Err == nil && (f.Bootstrapped || !f.Data && f.EtcdFlags == nil)
-		s.Blank, s.Certs = asked && (f.Blank() || f.Ours()), f.Files
+		_, queried := facts[model.HostID(h.Name)]
+		s.NamesLoopback = s.NamesLoopback || !queried // so that the first inspection covers a quorate-lb that may be there
+		s.NewMember = queried && f.Err == nil && (f.Bootstrapped || !f.Data && f.EtcdFlags == nil)
+		s.Blank, s.Certs = queried && (f.Blank() || f.Ours()), f.Files
 		if h.Has(spec.RoleControlPlane) || h.Has(spec.RoleWorker) { // another host may have taken a node's previous address
 			s.PodCIDR = cmp.Or(s.PodCIDR, routes[address])
 		}
@@ -111,8 +111,8 @@ func reserveLost(file *spec.Cluster, routes map[string]string, traits map[model.
 
 // routesOf returns the pod CIDRs by address and the addresses by pod CIDR, according to the hosts' routes. Any host could lie, so control
 // plane nodes take precedence.
-func routesOf(file *spec.Cluster, facts map[model.HostID]inspect.Facts) (shares, addresses map[string]string) {
-	shares, addresses = map[string]string{}, map[string]string{}
+func routesOf(file *spec.Cluster, facts map[model.HostID]inspect.Facts) (cidrs, addresses map[string]string) {
+	cidrs, addresses = map[string]string{}, map[string]string{}
 	ids := slices.Sorted(maps.Keys(facts))
 	slices.SortStableFunc(ids, func(a, b model.HostID) int { return trusted(file, b) - trusted(file, a) })
 	read := map[string]bool{} // every node has nearly the same lines
@@ -129,15 +129,15 @@ func routesOf(file *spec.Cluster, facts map[model.HostID]inspect.Facts) (shares,
 			if _, host, tunnelled := strings.Cut(l, " # "); tunnelled {
 				w[4] = host
 			}
-			if _, told := shares[w[4]]; !told {
-				shares[w[4]] = w[2]
+			if _, known := cidrs[w[4]]; !known {
+				cidrs[w[4]] = w[2]
 			}
-			if _, told := addresses[w[2]]; !told {
+			if _, known := addresses[w[2]]; !known {
 				addresses[w[2]] = w[4]
 			}
 		}
 	}
-	return shares, addresses
+	return cidrs, addresses
 }
 
 // trusted returns 1 for the control plane nodes in the file, which have full access anyway, and 0 for other hosts.
@@ -148,12 +148,12 @@ func trusted(file *spec.Cluster, id model.HostID) int {
 
 // current returns the etcd cluster IDs in a host's data and in its route to etcd, omitting superseded ones.
 func current(f inspect.Facts, superseded []string) goal.EtcdCluster {
-	of := goal.EtcdCluster{Data: f.DataOf, Way: f.Balancer.Cluster}
+	of := goal.EtcdCluster{Data: f.DataOf, Route: f.Balancer.Cluster}
 	if slices.Contains(superseded, of.Data) {
 		of.Data = ""
 	}
-	if slices.Contains(superseded, of.Way) {
-		of.Way = ""
+	if slices.Contains(superseded, of.Route) {
+		of.Route = ""
 	}
 	return of
 }

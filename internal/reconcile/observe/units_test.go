@@ -48,7 +48,7 @@ func TestWorkerWithNginxOnTheAPIPort(t *testing.T) {
 	g, err := goal.Build(file, observetest.Three(t).Artifacts, nil)
 	testenv.Check(t, err)
 	f := inspect.Facts{Server: "https://127.0.0.1:6443", Services: map[model.Component]service.State{model.Nginx: {Installed: true, Up: true}}}
-	if got := (&Observation{Goal: g}).apiWay(g, "w1", f); !got.Is(model.Route{Kind: model.LocalBalancer}) {
+	if got := (&Observation{Goal: g}).apiRoute(g, "w1", f); !got.Is(model.Route{Kind: model.LocalBalancer}) {
 		t.Errorf("its route is %v", got)
 	}
 }
@@ -89,7 +89,7 @@ func TestHandmade(t *testing.T) {
 		for _, v := range []model.Component{model.Etcd, model.APIServer, model.Nginx} {
 			h.Components[v] = componentState(g.Hosts["cp1"].Services[v], v, f)
 		}
-		o.ways(&h, g, "cp1", f)
+		o.noteRoutes(&h, g, "cp1", f)
 		noteAdoption(&h, g, f)
 		if !h.Backends.Is(model.SetOf[model.HostID]("cp1", "cp3")) || !h.Etcd.Bootstrapped.Is(true) {
 			t.Errorf("its nginx leads to %s", h.Backends)
@@ -97,8 +97,8 @@ func TestHandmade(t *testing.T) {
 		h.Reached = model.Is(true)
 		c := model.New("t")
 		c.Put("cp1", h)
-		g.KeepFound(c)
-		o.unlike(&c, g)
+		g.KeepObserved(c)
+		o.markOutdatedLists(&c, g)
 		return c.Hosts["cp1"]
 	}
 	gone := strings.Replace(handmadeFile, "    - {name: cp3, address: 10.0.0.13, roles: [control-plane]}\n", "", 1)

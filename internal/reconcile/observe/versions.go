@@ -59,14 +59,15 @@ func spares(g *goal.Goal, want *goal.Host, brought []string) string {
 
 // reported marks a node as not configured while its Node object shows a different minor version than its kubelet.
 func (v APIView) reported(id model.HostID, node model.NodeState, kubelet string) model.NodeState {
-	if said := v.Nodes[id].Version; node.Configured.Is(true) && said != "" && kubelet != "" && release.Minor(said) != release.Minor(kubelet) {
+	reported := v.Nodes[id].Version
+	if node.Configured.Is(true) && reported != "" && kubelet != "" && release.Minor(reported) != release.Minor(kubelet) {
 		node.Configured = model.Is(false)
 	}
 	return node
 }
 
-// unentered returns the new versions that kubeadm's configuration does not have yet.
-func (o *Observation) unentered(g *goal.Goal, cc kubeadm.Stored) (lacks []string) {
+// missingVersions returns the new versions that kubeadm's configuration does not have yet.
+func (o *Observation) missingVersions(g *goal.Goal, cc kubeadm.Stored) (lacks []string) {
 	want := g.Artifacts.Versions
 	if g.Upgraded && cc.KubernetesVersion != want.Kubernetes {
 		lacks = append(lacks, want.Kubernetes)
@@ -77,8 +78,8 @@ func (o *Observation) unentered(g *goal.Goal, cc kubeadm.Stored) (lacks []string
 	return lacks
 }
 
-// wayBack returns a note about rollback while the control plane uses version emulation.
-func (o *Observation) wayBack() []string {
+// rollbackNote returns a note about rollback while the control plane uses version emulation.
+func (o *Observation) rollbackNote() []string {
 	older, runs := o.Goal.File.Spec.Emulated(), o.Versions(model.APIServer)
 	if older == "" || len(runs) > 0 && release.Minor(runs[0]) > release.Minor(older) {
 		return nil

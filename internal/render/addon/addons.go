@@ -42,44 +42,45 @@ const (
 
 // Addons returns all add-ons of the cluster, in the order in which they are applied. ca is the cluster's CA certificate in PEM. It is
 // used only in cluster-info, and no digest depends on it.
-func Addons(sc component.Inputs, ca []byte) ([]Addon, error) {
-	out, dns, err := baseAddons(sc, ca)
+func Addons(in component.Inputs, ca []byte) ([]Addon, error) {
+	out, dns, err := baseAddons(in, ca)
 	if err != nil {
 		return nil, err
 	}
-	if len(sc.CNIManifest) > 0 {
-		cni, err := manifest(sc.CNIManifest)
+	if len(in.CNIManifest) > 0 {
+		cni, err := manifest(in.CNIManifest)
 		if err != nil {
-			return nil, fmt.Errorf("spec.network.cni %s: %w; correct the manifest", sc.Spec.Network.CNI, err)
+			return nil, fmt.Errorf("spec.network.cni %s: %w; correct the manifest", in.Spec.Network.CNI, err)
 		}
 		out = append(out, Addon{Name: AddonCNI, Objects: cni})
 	}
-	if !sc.Spec.Addons.OwnDNS && dns.Name != "" {
+	if !in.Spec.Addons.OwnDNS && dns.Name != "" {
 		out = append(out, dns)
 	}
-	if sc.Spec.Addons.MetricsServer {
-		out = append(out, Addon{Name: AddonMetricsServer, Objects: metricsServer(sc)})
+	if in.Spec.Addons.MetricsServer {
+		out = append(out, Addon{Name: AddonMetricsServer, Objects: metricsServer(in)})
 	}
 	return out, nil
 }
 
 // baseAddons returns the add-ons that every cluster needs, and the cluster DNS. An adopted cluster already has everything except
 // quorate's RBAC bindings.
-func baseAddons(sc component.Inputs, ca []byte) (base []Addon, dns Addon, err error) {
-	switch origins := sc.Layout.Origins; {
+func baseAddons(in component.Inputs, ca []byte) (base []Addon, dns Addon, err error) {
+	switch origins := in.Layout.Origins; {
 	case origins.AdoptedKubeadm():
 		return []Addon{{Name: AddonRBAC, Objects: bindings()}}, dns, nil
 	case origins.Adopted():
-		// Hand-written API servers reach kubelets under their own user name, and common guides give that binding the same name as quorate's.
+		// Hand-written API servers reach kubelets under their own user name, and common guides give that binding the same name as
+		// quorate's.
 		return []Addon{{Name: AddonRBAC, Objects: ownBindings()}}, dns, nil
 	case origins.Kubeadm():
-		return byKubeadm(sc)
+		return byKubeadm(in)
 	}
-	info, err := clusterInfo(sc, ca)
+	info, err := clusterInfo(in, ca)
 	if err != nil {
 		return nil, dns, err
 	}
-	objects, err := coreDNS(sc)
+	objects, err := coreDNS(in)
 	if err != nil {
 		return nil, dns, err
 	}
@@ -88,8 +89,8 @@ func baseAddons(sc component.Inputs, ca []byte) (base []Addon, dns Addon, err er
 }
 
 // Digests returns what Client.AddonDigests reports once all add-ons are applied.
-func Digests(sc component.Inputs) (map[string]string, error) {
-	addons, err := Addons(sc, nil)
+func Digests(in component.Inputs) (map[string]string, error) {
+	addons, err := Addons(in, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -109,8 +110,8 @@ func Digests(sc component.Inputs) (map[string]string, error) {
 
 // clusterInfo returns the cluster-info ConfigMap and its RBAC rules. It tells a joining node the endpoint and the CA. The controller
 // manager's bootstrapsigner signs it with each bootstrap token. Anonymous requests cannot read it (see healthOnly in package component).
-func clusterInfo(sc component.Inputs, ca []byte) ([]runtime.Object, error) {
-	c := kubeconfig.Entry{Cluster: sc.Cluster, Server: "https://" + sc.Endpoint(), CA: ca}.Config()
+func clusterInfo(in component.Inputs, ca []byte) ([]runtime.Object, error) {
+	c := kubeconfig.Entry{Cluster: in.Cluster, Server: "https://" + in.Endpoint(), CA: ca}.Config()
 	c.AuthInfos, c.Contexts, c.CurrentContext = nil, nil, ""
 	text, err := clientcmd.Write(*c)
 	if err != nil {

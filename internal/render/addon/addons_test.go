@@ -78,11 +78,11 @@ func TestDigests(t *testing.T) {
 // In an adopted cluster of units, the binding for the API servers' user has the same name as quorate's. Overwriting it would break
 // kubectl logs.
 func TestKeepsBindingOfHandWrittenUnits(t *testing.T) {
-	sc := componenttest.Prod("cp1")
-	sc.Spec.Adopted = &spec.Adopted{From: spec.FromUnits}
+	in := componenttest.Prod("cp1")
+	in.Spec.Adopted = &spec.Adopted{From: spec.FromUnits}
 	for origin, want := range map[model.Origin]bool{model.FoundUnits: false, model.FoundPods: true} {
-		sc.Layout.Origins = model.AllOf(origin)
-		addons, err := Addons(sc, nil)
+		in.Layout.Origins = model.AllOf(origin)
+		addons, err := Addons(in, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

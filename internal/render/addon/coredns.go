@@ -41,8 +41,8 @@ const corefile = `.:53 {
 
 // coreDNS returns the objects of the cluster DNS. They match the upstream add-on, except for how pods are spread over hosts (see
 // workload). The Service keeps the name kube-dns, which kubelets, tools and documentation expect.
-func coreDNS(sc component.Inputs) ([]runtime.Object, error) {
-	ip, err := sc.Spec.Network.DNSIP()
+func coreDNS(in component.Inputs) ([]runtime.Object, error) {
+	ip, err := in.Spec.Network.DNSIP()
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func coreDNS(sc component.Inputs) ([]runtime.Object, error) {
 		volumes: []corev1.Volume{{Name: "config", VolumeSource: corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{
 			LocalObjectReference: corev1.LocalObjectReference{Name: CoreDNSDeployment}}}}},
 		container: corev1.Container{
-			Name: "coredns", Image: sc.ImageCoreDNS, ImagePullPolicy: corev1.PullIfNotPresent,
+			Name: "coredns", Image: in.ImageCoreDNS, ImagePullPolicy: corev1.PullIfNotPresent,
 			Args: []string{"-conf", "/etc/coredns/Corefile"},
 			Resources: corev1.ResourceRequirements{Requests: requests("100m", "70Mi"),
 				Limits: corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("170Mi")}},
@@ -82,12 +82,12 @@ func coreDNS(sc component.Inputs) ([]runtime.Object, error) {
 		&corev1.ConfigMap{
 			TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
 			ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: w.name},
-			Data:       map[string]string{"Corefile": fmt.Sprintf(corefile, sc.Spec.Network.DNSDomain)},
+			Data:       map[string]string{"Corefile": fmt.Sprintf(corefile, in.Spec.Network.DNSDomain)},
 		},
 		service("kube-dns", ip, labels, labels, port("dns", 53, corev1.ProtocolUDP),
 			port("dns-tcp", 53, corev1.ProtocolTCP), port("metrics", 9153, corev1.ProtocolTCP)),
 	}
-	out = append(out, w.objects(len(sc.Nodes))...)
+	out = append(out, w.objects(len(in.Nodes))...)
 	// Draining several nodes at once must not evict all replicas, but an unhealthy pod must not block a drain.
 	most, sick := intstr.FromInt32(1), policyv1.AlwaysAllow
 	return append(out, &policyv1.PodDisruptionBudget{

@@ -10,12 +10,12 @@ import (
 
 // byKubeadm returns the add-ons of the kubeadm flavour. kubeadm phases upload the configuration, allow joining with a token, and deploy
 // kube-proxy and CoreDNS. The RBAC bindings come first, because kubeadm's admin.conf depends on one of them.
-func byKubeadm(sc component.Inputs) (base []Addon, dns Addon, err error) {
-	shared, err := component.KubeadmShared(sc)
+func byKubeadm(in component.Inputs) (base []Addon, dns Addon, err error) {
+	shared, err := component.KubeadmShared(in)
 	if err != nil {
 		return nil, dns, err
 	}
-	proxy, err := component.KubeadmProxy(sc)
+	proxy, err := component.KubeadmProxy(in)
 	if err != nil {
 		return nil, dns, err
 	}
@@ -25,8 +25,8 @@ func byKubeadm(sc component.Inputs) (base []Addon, dns Addon, err error) {
 		{Name: AddonKubeProxy, Phases: [][]string{{"addon", "kube-proxy"}}, Of: proxy},
 	}
 	// kubeadm leaves a modified Corefile alone.
-	of := []byte(sc.ImageCoreDNS)
-	for _, f := range sc.CoreDNSPatches() {
+	of := []byte(in.ImageCoreDNS)
+	for _, f := range in.CoreDNSPatches() {
 		of = fmt.Appendf(of, "\n%s\n%s", f.Path, f.Content)
 	}
 	return base, Addon{Name: AddonCoreDNS, Phases: [][]string{{"addon", "coredns"}}, Of: of}, nil

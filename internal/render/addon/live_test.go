@@ -97,7 +97,7 @@ func TestLive(t *testing.T) {
 		}
 	})
 	t.Run("audit", func(t *testing.T) {
-		text, err := os.ReadFile(l.dir + l.sc.Layout.APIServer.AuditLog)
+		text, err := os.ReadFile(l.dir + l.in.Layout.APIServer.AuditLog)
 		if err != nil || !strings.Contains(string(text), "bootstrap-token") {
 			t.Errorf("the token's making left no trace: %v", err)
 		}
@@ -118,13 +118,13 @@ func (l *live) addons(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	if have, err := c.AddonDigests(ctx); err != nil || len(have) != 0 {
 		t.Fatalf("before: %v, %v", have, err)
 	}
-	want, err := Digests(l.sc)
+	want, err := Digests(l.in)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
 		for name := range want {
-			if err := Apply(ctx, c, l.sc, name); err != nil {
+			if err := Apply(ctx, c, l.in, name); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -139,7 +139,7 @@ func (l *live) addons(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 		t.Errorf("an absent Deployment: %v", err)
 	}
 	for range 2 {
-		if err := RemoveMetricsServer(ctx, c, l.sc); err != nil {
+		if err := RemoveMetricsServer(ctx, c, l.in); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -208,7 +208,7 @@ func (l *live) nodes(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 type live struct {
 	versions artifact.Versions
 	dir      string
-	sc       component.Inputs
+	in       component.Inputs
 	shared   pki.Shared
 	host     *hosttest.Fake
 	issuer   issuer

@@ -48,7 +48,7 @@ func (l *live) startIssuer(t *testing.T) {
 	l.issuer = issuer{server.URL, key}
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	t.Setenv("SSL_CERT_FILE", l.put(t, "/issuer.crt", string(ca)))
-	maps.Copy(l.sc.Spec.Components["kube-apiserver"].ExtraArgs, map[string]spec.Values{"oidc-issuer-url": {server.URL},
+	maps.Copy(l.in.Spec.Components["kube-apiserver"].ExtraArgs, map[string]spec.Values{"oidc-issuer-url": {server.URL},
 		"oidc-client-id": {"k8s"}, "oidc-groups-claim": {"roles"}, "oidc-required-claim": {"team=ops", "hall=a"}})
 }
 

@@ -42,7 +42,7 @@ apiVersion: kubeadm.k8s.io/v1beta4
 kind: ClusterConfiguration
 kubernetesVersion: %s
 dns: {imageTag: %s}
-networking: {serviceSubnet: "%s"}`, l.dir, l.versions.Kubernetes, tag, l.sc.Spec.Network.ServiceCIDR))
+networking: {serviceSubnet: "%s"}`, l.dir, l.versions.Kubernetes, tag, l.in.Spec.Network.ServiceCIDR))
 	flags := []string{"--config", config, "--kubeconfig", l.put(t, "/kubeadm.conf", string(admin))}
 	return func(phases ...[]string) ([]byte, error) {
 		cmd := exec.Command(artifacttest.Binary(t, l.versions, "kubeadm"), append(append([]string{"init", "phase"}, phases[0]...), flags...)...)
@@ -64,7 +64,7 @@ func (l *live) kubeadmCoreDNS(ctx context.Context, t *testing.T, c *kubeapi.Clie
 		dedicated  = "spec: {template: {spec: {nodeSelector: {pool: dedicated}}}}"
 	)
 	phases := [][]string{{"addon", "coredns"}}
-	testenv.Check(t, RunPhases(ctx, c, l.sc, l.kubeadm(t, "v1.12.1-vendor.3", dedicated), phases))
+	testenv.Check(t, RunPhases(ctx, c, l.in, l.kubeadm(t, "v1.12.1-vendor.3", dedicated), phases))
 	testenv.Check(t, c.MergePatch(ctx, deployment, map[string]any{"spec": map[string]any{"replicas": 5}}))
 	testenv.Check(t, c.MergePatch(ctx, "/api/v1/namespaces/kube-system/configmaps/coredns",
 		map[string]any{"data": map[string]any{"Corefile": corefile}}))
@@ -72,7 +72,7 @@ func (l *live) kubeadmCoreDNS(ctx context.Context, t *testing.T, c *kubeapi.Clie
 		tag, patch string
 		replicas   int
 	}{{"v1.12.1-vendor.4", dedicated, 5}, {"v1.99.0", "spec: {minReadySeconds: 1}", 5}, {"v1.12.1", "spec: {replicas: 2}", 2}} {
-		run, of := l.kubeadm(t, next.tag, next.patch), l.sc
+		run, of := l.kubeadm(t, next.tag, next.patch), l.in
 		of.Patches = []spec.Patch{{Target: spec.PatchCoreDNS, Content: []byte(next.patch)}}
 		if _, err := run(phases...); err == nil {
 			t.Fatalf("kubeadm itself now updates CoreDNS to %s", next.tag)

@@ -42,11 +42,11 @@ func startLive(t *testing.T) *live {
 		artifacttest.Binary(t, l.versions, b)
 	}
 	self := topology.Node{Name: "cp1", Address: liveAddress, ControlPlane: true, Etcd: true}
-	l.sc = componenttest.Prod("cp1")
-	l.sc.Self, l.sc.EtcdMembers = self, []topology.Node{self}
-	l.sc.Spec.Kubernetes.Version = l.versions.Kubernetes
-	l.sc.Spec.Security = "baseline"
-	l.sc.Spec.Components = map[string]spec.Component{
+	l.in = componenttest.Prod("cp1")
+	l.in.Self, l.in.EtcdMembers = self, []topology.Node{self}
+	l.in.Spec.Kubernetes.Version = l.versions.Kubernetes
+	l.in.Spec.Security = "baseline"
+	l.in.Spec.Components = map[string]spec.Component{
 		"kube-apiserver": {ExtraArgs: map[string]spec.Values{"bind-address": {liveAddress}, "shutdown-delay-duration": {"0s"},
 			"endpoint-reconciler-type": {"none"}}}, // otherwise 1.37 refuses to advertise a loopback address
 		"kube-controller-manager": {ExtraArgs: map[string]spec.Values{"bind-address": {liveAddress}}},
@@ -55,11 +55,11 @@ func startLive(t *testing.T) *live {
 	l.startIssuer(t)
 	var err error
 	l.shared = pkitest.Keys(t)
-	for _, f := range l.shared.Files(l.sc.Layout.PKI) {
+	for _, f := range l.shared.Files(l.in.Layout.PKI) {
 		l.write(t, f)
 	}
-	leaves, err := pki.Leaves(self, pki.Inputs{Layout: l.sc.Layout.PKI, ControlPlanes: []topology.Node{self},
-		Endpoint: l.sc.Spec.ControlPlaneEndpoint, ServiceCIDR: l.sc.Spec.Network.ServiceCIDR})
+	leaves, err := pki.Leaves(self, pki.Inputs{Layout: l.in.Layout.PKI, ControlPlanes: []topology.Node{self},
+		Endpoint: l.in.Spec.ControlPlaneEndpoint, ServiceCIDR: l.in.Spec.Network.ServiceCIDR})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func startLive(t *testing.T) *live {
 		"--listen-peer-urls=http://"+liveAddress+":2380", "--initial-advertise-peer-urls=http://"+liveAddress+":2380",
 		"--initial-cluster=cp1=http://"+liveAddress+":2380")
 	for _, render := range []component.Renderer{component.APIServer, component.ControllerManager, component.Scheduler} {
-		s, err := render(l.sc)
+		s, err := render(l.in)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -86,7 +86,7 @@ func startLive(t *testing.T) *live {
 			text := testenv.ReadFile(t, l.dir+c.From)
 			l.put(t, c.To, string(text))
 		}
-		_, line, _ := strings.Cut(s.Unit, "ExecStart="+l.sc.Layout.Binary(s.Name)+" \\\n")
+		_, line, _ := strings.Cut(s.Unit, "ExecStart="+l.in.Layout.Binary(s.Name)+" \\\n")
 		line, _, _ = strings.Cut(line, "\nRestart=")
 		l.start(t, s.Name, strings.Fields(strings.ReplaceAll(l.here(line), "\\\n", " "))...)
 	}

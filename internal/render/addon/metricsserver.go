@@ -12,7 +12,7 @@ import (
 
 // metricsServer returns the objects of metrics-server, which serves `kubectl top` and the autoscaler, and shows that API aggregation
 // works. It verifies kubelets with the cluster CA, which signs their serving certificates and is in kube-root-ca.crt in every namespace.
-func metricsServer(sc component.Inputs) []runtime.Object {
+func metricsServer(in component.Inputs) []runtime.Object {
 	const name, caDir = "metrics-server", "/etc/kubernetes-ca"
 	labels := map[string]string{"k8s-app": name}
 	w := workload{
@@ -23,7 +23,7 @@ func metricsServer(sc component.Inputs) []runtime.Object {
 				LocalObjectReference: corev1.LocalObjectReference{Name: "kube-root-ca.crt"}}}},
 		},
 		container: corev1.Container{
-			Name: name, Image: sc.ImageMetricsServer, ImagePullPolicy: corev1.PullIfNotPresent,
+			Name: name, Image: in.ImageMetricsServer, ImagePullPolicy: corev1.PullIfNotPresent,
 			Args: []string{
 				"--cert-dir=/tmp",
 				"--secure-port=10250",
@@ -62,7 +62,7 @@ func metricsServer(sc component.Inputs) []runtime.Object {
 		service(name, "", labels, labels, corev1.ServicePort{Name: "https", Port: 443, TargetPort: intstr.FromString("https"),
 			Protocol: corev1.ProtocolTCP}),
 	}
-	return append(append(out, w.objects(len(sc.Nodes))...), metricsAPI(name))
+	return append(append(out, w.objects(len(in.Nodes))...), metricsAPI(name))
 }
 
 // metricsAPI returns the APIService that routes metrics.k8s.io to the service. It is unstructured to avoid linking k8s.io/kube-aggregator

@@ -34,17 +34,17 @@ type network struct {
 
 // PodNetwork parses a CNI configuration. It reports whether that is static, rather than written by a plugin's agent, and if so returns
 // the host's pod CIDRs, one for each IP family.
-func PodNetwork(text []byte) (byHand bool, shares []string) {
+func PodNetwork(text []byte) (byHand bool, podCIDRs []string) {
 	var n network
 	if json.Unmarshal(text, &n) != nil {
 		return false, nil
 	}
-	types, shares := []string{n.Type}, []string{n.IPAM.Subnet}
+	types, podCIDRs := []string{n.Type}, []string{n.IPAM.Subnet}
 	for _, p := range n.Plugins {
-		types, shares = append(types, p.Type), append(shares, p.IPAM.Subnet)
+		types, podCIDRs = append(types, p.Type), append(podCIDRs, p.IPAM.Subnet)
 		for _, r := range p.IPAM.Ranges {
 			for _, one := range r {
-				shares = append(shares, one.Subnet)
+				podCIDRs = append(podCIDRs, one.Subnet)
 			}
 		}
 	}
@@ -54,7 +54,7 @@ func PodNetwork(text []byte) (byHand bool, shares []string) {
 			return false, nil
 		}
 	}
-	return len(types) > 0, slices.DeleteFunc(shares, func(s string) bool { return s == "" })
+	return len(types) > 0, slices.DeleteFunc(podCIDRs, func(s string) bool { return s == "" })
 }
 
 // PodCIDR chooses a pod CIDR within the pod network all for the new host. If found, the existing host's pod CIDR, is derived from that
@@ -117,14 +117,14 @@ func moved(a netip.Addr, to netip.Prefix) netip.Addr {
 // quotedAddress matches a JSON string that may be an address. It requires two characters, to skip the ":" between a key and its value.
 var quotedAddress = regexp.MustCompile(`"[0-9A-Fa-f:.]{2,}"`)
 
-// WithPodCIDR replaces the pod CIDR was with share in a CNI configuration. Addresses within it, such as the gateway, move along.
-func WithPodCIDR(text []byte, was, share string) []byte {
+// WithPodCIDR replaces the pod CIDR was with podCIDR in a CNI configuration. Addresses within it, such as the gateway, move along.
+func WithPodCIDR(text []byte, was, podCIDR string) []byte {
 	old, err := netip.ParsePrefix(was)
-	to, errTo := netip.ParsePrefix(share)
+	to, errTo := netip.ParsePrefix(podCIDR)
 	if err != nil || errTo != nil {
 		return text
 	}
-	return []byte(quotedAddress.ReplaceAllStringFunc(strings.ReplaceAll(string(text), `"`+was+`"`, `"`+share+`"`), func(s string) string {
+	return []byte(quotedAddress.ReplaceAllStringFunc(strings.ReplaceAll(string(text), `"`+was+`"`, `"`+podCIDR+`"`), func(s string) string {
 		if a, err := netip.ParseAddr(strings.Trim(s, `"`)); err == nil && old.Contains(a) {
 			return `"` + moved(a, to).String() + `"`
 		}

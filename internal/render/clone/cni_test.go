@@ -10,8 +10,8 @@ const conflist = `{"cniVersion":"1.0.0","name":"k8s","plugins":[{"type":"bridge"
 
 func TestPodNetwork(t *testing.T) {
 	for text, want := range map[string]struct {
-		byHand bool
-		share  string
+		byHand  bool
+		podCIDR string
 	}{
 		conflist:              {true, "172.30.11.0/24"},
 		`{"type":"loopback"}`: {true, ""},
@@ -20,13 +20,13 @@ func TestPodNetwork(t *testing.T) {
 		`{"plugins":[{"type":"flannel"}]}`:                                   {},
 		`no JSON`:                                                            {}, `{}`: {},
 	} {
-		if byHand, share := PodNetwork([]byte(text)); byHand != want.byHand || strings.Join(share, ",") != want.share {
-			t.Errorf("%v %q of %s", byHand, share, text)
+		if byHand, podCIDR := PodNetwork([]byte(text)); byHand != want.byHand || strings.Join(podCIDR, ",") != want.podCIDR {
+			t.Errorf("%v %q of %s", byHand, podCIDR, text)
 		}
 	}
 }
 
-func TestShare(t *testing.T) {
+func TestPodCIDR(t *testing.T) {
 	const all = "172.30.0.0/16"
 	taken := []string{"172.30.0.0/24", "172.30.11.0/24"}
 	for _, c := range []struct {
@@ -62,8 +62,8 @@ func TestDualStack(t *testing.T) {
 	if got != "10.0.0.22,fd00::22 https://[fd00::22]:1 fd00::21:5 1:fd00::21" {
 		t.Error(got)
 	}
-	share, err := pair.PodCIDR("fd01::/64", "10.244.0.0/16,fd01::/48", []string{"fd01::/64", "10.244.1.0/24"}, 255)
-	if got := string(WithPodCIDR([]byte(`"fd01::/64" "fd01::1" "fd02::1"`), "fd01::/64", share)); err != nil ||
+	podCIDR, err := pair.PodCIDR("fd01::/64", "10.244.0.0/16,fd01::/48", []string{"fd01::/64", "10.244.1.0/24"}, 255)
+	if got := string(WithPodCIDR([]byte(`"fd01::/64" "fd01::1" "fd02::1"`), "fd01::/64", podCIDR)); err != nil ||
 		got != `"fd01:0:0:100::/64" "fd01:0:0:100::1" "fd02::1"` {
 		t.Error(got, err)
 	}

@@ -23,22 +23,22 @@ const EncryptionFlag = "encryption-provider-config"
 
 // APIServer renders kube-apiserver for a control plane node. The server reloads its serving certificate, encryption configuration and CAs
 // by itself, but must be restarted when --etcd-servers changes.
-func APIServer(sc Inputs) (service.Service, error) {
-	root := sc.Layout
-	sc.Layout = root.For(model.APIServer)
-	at, flags := sc.Layout.APIServer, apiServerFlags(sc)
-	files, err := apiServerFiles(sc)
+func APIServer(in Inputs) (service.Service, error) {
+	root := in.Layout
+	in.Layout = root.For(model.APIServer)
+	at, flags := in.Layout.APIServer, apiServerFlags(in)
+	files, err := apiServerFiles(in)
 	if err != nil {
 		return service.Service{}, err
 	}
-	extra := sc.extra("kube-apiserver")
+	extra := in.extra("kube-apiserver")
 	maps.DeleteFunc(extra, func(flag, _ string) bool { return spec.IsOIDCFlag(flag) }) // see jwtAuthenticators
-	s := service.UnitService(sc.Layout.Unit(model.APIServer), service.Unit{
-		Cluster:     sc.Cluster,
+	s := service.UnitService(in.Layout.Unit(model.APIServer), service.Unit{
+		Cluster:     in.Cluster,
 		Description: "Kubernetes API server",
-		After:       afterWay(sc),
+		After:       afterBalancer(in),
 		Docs:        "https://kubernetes.io/docs/reference/command-line-tools-reference/kube-apiserver/",
-		Exec:        service.CommandLine(sc.Layout.Binary("kube-apiserver"), flags, extra),
+		Exec:        service.CommandLine(in.Layout.Binary("kube-apiserver"), flags, extra),
 		Service: append([]string{
 			// The server notifies systemd once it serves (k8s.io/apiserver: SdNotify). Without etcd, it waits and eventually exits by
 			// itself.
@@ -52,7 +52,7 @@ func APIServer(sc Inputs) (service.Service, error) {
 			"LogsDirectoryMode=0750",
 		}, slices.Concat(onlyReady(at.Port), confined, []string{
 			"SystemCallFilter=@chown", // lumberjack calls chown when it rotates the audit log
-		}, sc.environment("kube-apiserver"))...),
+		}, in.environment("kube-apiserver"))...),
 	}, apiServerCerts, files...)
 	s.OOMScore = criticalOOMScore
 	return private(s, root, model.APIServer, slices.Collect(maps.Values(flags))...), nil
@@ -61,18 +61,18 @@ func APIServer(sc Inputs) (service.Service, error) {
 var apiServerCerts = []string{pki.APIServer, pki.APIServerEtcdClient, pki.APIServerKubeletClient, pki.FrontProxyClient}
 
 // apiServerFiles returns the configuration files that the API server reads at startup. The audit policy comes first.
-func apiServerFiles(sc Inputs) ([]service.File, error) {
-	at := sc.Layout.APIServer
-	if len(sc.EtcdMembers) == 0 {
-		return nil, fmt.Errorf("kube-apiserver of %s: no etcd member to connect to; bring up etcd first", sc.Self.Name)
+func apiServerFiles(in Inputs) ([]service.File, error) {
+	at := in.Layout.APIServer
+	if len(in.EtcdMembers) == 0 {
+		return nil, fmt.Errorf("kube-apiserver of %s: no etcd member to connect to; bring up etcd first", in.Self.Name)
 	}
 	type document struct {
 		path  string
 		typed any
 	}
-	all := []document{{at.AuditPolicy, auditPolicy()}, {at.Authentication, healthOnly(sc)}}
-	if sc.Spec.Hardened() {
-		config, err := podSecurity(sc.Spec.Security)
+	all := []document{{at.AuditPolicy, auditPolicy()}, {at.Authentication, healthOnly(in)}}
+	if in.Spec.Hardened() {
+		config, err := podSecurity(in.Spec.Security)
 		if err != nil {
 			return nil, err
 		}
@@ -81,9 +81,9 @@ func apiServerFiles(sc Inputs) ([]service.File, error) {
 	var files []service.File
 	for _, d := range all {
 		text, err := Render(d.typed)
-		if jwt := jwtAuthenticators(sc.Spec.Components["kube-apiserver"].ExtraArgs); jwt != nil && d.path == at.Authentication {
+		if jwt := jwtAuthenticators(in.Spec.Components["kube-apiserver"].ExtraArgs); jwt != nil && d.path == at.Authentication {
 			// Pass them as user overrides, because Render drops empty strings and the API server requires even an empty prefix.
-			text, err = renderWith(healthOnly(sc), "spec.components.kube-apiserver.extraArgs", map[string]any{"jwt": jwt})
+			text, err = renderWith(healthOnly(in), "spec.components.kube-apiserver.extraArgs", map[string]any{"jwt": jwt})
 		}
 		if err != nil {
 			return nil, fmt.Errorf("write %s: %w", d.path, err)
@@ -94,25 +94,25 @@ func apiServerFiles(sc Inputs) ([]service.File, error) {
 }
 
 // apiServerFlags returns the API server's flags. None is deprecated in v1.36 (cmd/kube-apiserver, k8s.io/apiserver/pkg/server/options).
-func apiServerFlags(sc Inputs) map[string]string {
-	flags := apiServerDefaults(sc)
-	if sc.Spec.Hardened() {
-		flags["admission-control-config-file"] = sc.Layout.APIServer.Admission
+func apiServerFlags(in Inputs) map[string]string {
+	flags := apiServerDefaults(in)
+	if in.Spec.Hardened() {
+		flags["admission-control-config-file"] = in.Layout.APIServer.Admission
 		flags["enable-admission-plugins"] += ",DenyServiceExternalIPs"
 		flags["tls-cipher-suites"] = strings.Join(strongCiphers, ",")
 	}
 	return flags
 }
 
-func apiServerDefaults(sc Inputs) map[string]string {
-	at := sc.Layout
+func apiServerDefaults(in Inputs) map[string]string {
+	at := in.Layout
 	return map[string]string{
-		"advertise-address": sc.Self.Address,
-		"bind-address":      sc.anyAddress(),
+		"advertise-address": in.Self.Address,
+		"bind-address":      in.anyAddress(),
 		"secure-port":       at.APIServer.Port,
 		"allow-privileged":  "true",
 
-		"etcd-servers":  etcdServers(sc),
+		"etcd-servers":  etcdServers(in),
 		"etcd-cafile":   at.PKI.EtcdCA.Cert,
 		"etcd-certfile": at.PKI.Leaf(pki.APIServerEtcdClient).Cert,
 		"etcd-keyfile":  at.PKI.Leaf(pki.APIServerEtcdClient).Key,
@@ -149,11 +149,11 @@ func apiServerDefaults(sc Inputs) map[string]string {
 		// Pod tokens expire at the requested time, instead of being extended to a year.
 		"service-account-extend-token-expiration": "false",
 
-		"service-account-issuer":           sc.Issuer(),
+		"service-account-issuer":           in.Issuer(),
 		"service-account-key-file":         at.PKI.SAPub,
 		"service-account-signing-key-file": at.PKI.SAKey,
-		"service-cluster-ip-range":         sc.Spec.Network.ServiceCIDR,
-		"service-node-port-range":          sc.Spec.Network.NodePortRange,
+		"service-cluster-ip-range":         in.Spec.Network.ServiceCIDR,
+		"service-node-port-range":          in.Spec.Network.NodePortRange,
 
 		"audit-policy-file":          at.APIServer.AuditPolicy,
 		"audit-log-path":             at.APIServer.AuditLog,
@@ -181,26 +181,26 @@ func apiServerDefaults(sc Inputs) map[string]string {
 	}
 }
 
-// afterWay orders the API server after quorate-lb, its route to etcd, so that quorate-lb starts first and stops last.
-func afterWay(sc Inputs) []string {
-	if !sc.Builtin() {
+// afterBalancer orders the API server after quorate-lb, its route to etcd, so that quorate-lb starts first and stops last.
+func afterBalancer(in Inputs) []string {
+	if !in.Builtin() {
 		return nil
 	}
-	return []string{sc.Layout.Service(model.Balancer)}
+	return []string{in.Layout.Service(model.Balancer)}
 }
 
 // etcdServers returns the value of --etcd-servers: with the builtin load balancer, its local address, which never changes; otherwise all
 // members, the local one first.
-func etcdServers(sc Inputs) string {
-	if sc.Builtin() {
-		return "https://" + net.JoinHostPort(layout.Loopback, sc.Layout.Balancer.EtcdPort)
+func etcdServers(in Inputs) string {
+	if in.Builtin() {
+		return "https://" + net.JoinHostPort(layout.Loopback, in.Layout.Balancer.EtcdPort)
 	}
 	var own, others []string
-	for _, m := range sc.EtcdMembers {
-		if m.Name == sc.Self.Name {
-			own = append(own, sc.Layout.Etcd.ClientURL(m.Address))
+	for _, m := range in.EtcdMembers {
+		if m.Name == in.Self.Name {
+			own = append(own, in.Layout.Etcd.ClientURL(m.Address))
 		} else {
-			others = append(others, sc.Layout.Etcd.ClientURL(m.Address))
+			others = append(others, in.Layout.Etcd.ClientURL(m.Address))
 		}
 	}
 	return strings.Join(append(own, others...), ",")
@@ -208,9 +208,9 @@ func etcdServers(sc Inputs) string {
 
 // healthOnly restricts anonymous requests to the health endpoints, whatever is bound to system:unauthenticated (KEP-4633; the feature and
 // the v1 API are stable since v1.34). Load balancers and diagnostics therefore need no certificate for them.
-func healthOnly(sc Inputs) apiserver.AuthenticationConfiguration {
+func healthOnly(in Inputs) apiserver.AuthenticationConfiguration {
 	version := apiserver.SchemeGroupVersion.String()
-	if sc.before("v1.34") {
+	if in.before("v1.34") {
 		version = strings.Replace(version, "/v1", "/v1beta1", 1)
 	}
 	return apiserver.AuthenticationConfiguration{

@@ -37,11 +37,11 @@ const checkTimeout = 500 * time.Millisecond
 // from the other. Its etcd client key is a copy of root's.
 //
 // A reload rereads the configuration. If the binary has changed, a new process takes over while the old one drains.
-func Balancer(sc Inputs) (service.Service, error) {
-	root := sc.Layout
+func Balancer(in Inputs) (service.Service, error) {
+	root := in.Layout
 	at := root.Balancer
-	sc.Layout = root.For(model.Balancer)
-	file, err := balancerConfig(sc)
+	in.Layout = root.For(model.Balancer)
+	file, err := balancerConfig(in)
 	if err != nil {
 		return service.Service{}, err
 	}
@@ -49,19 +49,19 @@ func Balancer(sc Inputs) (service.Service, error) {
 	if err != nil {
 		return service.Service{}, fmt.Errorf("write %s: %w", at.Config, err)
 	}
-	port, err := doorPort(sc)
+	port, err := listenPort(in)
 	if err != nil {
 		return service.Service{}, err
 	}
-	program := sc.Layout.Binary(artifact.Balancer)
-	second := failoverOf(sc, root, program)
-	unit := balancerUnit(sc, "Load balancer to the Kubernetes API servers and to etcd", append([]string{
-		"X-Program=" + sc.BalancerSum,
+	binary := in.Layout.Binary(artifact.Balancer)
+	second := failoverOf(in, root, binary)
+	unit := balancerUnit(in, "Load balancer to the Kubernetes API servers and to etcd", append([]string{
+		"X-Program=" + in.BalancerSum,
 	}, second.wants...), slices.Concat([]string{
 		"Type=notify",
 		"NotifyAccess=all",
-		"ExecStart=" + program + " -config " + at.Config,
-		`ExecReload=+/bin/sh -c 'if [ /proc/$MAINPID/exe -ef ` + program + ` ]; then kill -HUP $MAINPID; else kill -USR2 $MAINPID; fi'`,
+		"ExecStart=" + binary + " -config " + at.Config,
+		`ExecReload=+/bin/sh -c 'if [ /proc/$MAINPID/exe -ef ` + binary + ` ]; then kill -HUP $MAINPID; else kill -USR2 $MAINPID; fi'`,
 		"WatchdogSec=15",
 		"Restart=always",
 		"RestartSec=200ms",
@@ -69,15 +69,15 @@ func Balancer(sc Inputs) (service.Service, error) {
 		"KillSignal=SIGINT",
 		"TimeoutStopSec=5s",
 		"LimitNOFILE=131072",
-	}, second.reload, holding(sc, program), binds(sc.listens(port), capabilities(sc)...), sandbox))
-	s := service.Service{Name: sc.Layout.Unit(model.Balancer), Unit: unit, Reload: true,
+	}, second.reload, holding(in, binary), binds(in.listens(port), capabilities(in)...), sandbox))
+	s := service.Service{Name: in.Layout.Unit(model.Balancer), Unit: unit, Reload: true,
 		Files: []service.File{{File: host.File{Path: at.Config, Content: append([]byte("# Written by quorate; changes are overwritten.\n"),
 			text...)}}}}
 	s.Files = append(s.Files, second.files...)
-	if sc.Self.ControlPlane {
+	if in.Self.ControlPlane {
 		s.Certs = []string{pki.APIServerEtcdClient}
 	}
-	s.Verify = [][]string{s.VerifyUnit(), {program, "-check", "-config", "{}" + at.Config}}
+	s.Verify = [][]string{s.VerifyUnit(), {binary, "-check", "-config", "{}" + at.Config}}
 	var reads []string
 	for _, w := range file.Ways {
 		reads = append(reads, w.Check.CA, w.Check.Certificate, w.Check.Key)
@@ -85,41 +85,41 @@ func Balancer(sc Inputs) (service.Service, error) {
 	return private(s, root, model.Balancer, reads...), nil
 }
 
-func balancerConfig(sc Inputs) (config.File, error) {
-	port, err := doorPort(sc)
+func balancerConfig(in Inputs) (config.File, error) {
+	port, err := listenPort(in)
 	if err != nil {
 		return config.File{}, err
 	}
-	door := config.Way{Name: APIWay, Nodes: checkers(len(sc.Nodes) + len(sc.LoadBalancers)), Check: config.Check{
-		Kind: config.KindReadyz, CA: sc.Layout.PKI.CA.Cert, UnauthorizedIsReady: sc.refusesAnonymous(),
-		Timeout: config.Duration(checkTimeout), CutOff: config.Duration(min(readycheck(sc), mostCutOff)),
+	api := config.Way{Name: APIWay, Nodes: checkers(len(in.Nodes) + len(in.LoadBalancers)), Check: config.Check{
+		Kind: config.KindReadyz, CA: in.Layout.PKI.CA.Cert, UnauthorizedIsReady: in.refusesAnonymous(),
+		Timeout: config.Duration(checkTimeout), CutOff: config.Duration(min(readycheck(in), mostCutOff)),
 	}}
-	for _, p := range sc.listens(port) {
-		for _, a := range doorAddresses(sc) {
-			door.Listen = append(door.Listen, net.JoinHostPort(a, p))
+	for _, p := range in.listens(port) {
+		for _, a := range listenAddresses(in) {
+			api.Listen = append(api.Listen, net.JoinHostPort(a, p))
 		}
 	}
-	for _, n := range topology.ByName(sc.APIServers) {
-		b := config.Backend{Name: n.Name, Address: net.JoinHostPort(n.Address, sc.Layout.APIServer.Port)}
-		if sc.EtcdBalanced() {
+	for _, n := range topology.ByName(in.APIServers) {
+		b := config.Backend{Name: n.Name, Address: net.JoinHostPort(n.Address, in.Layout.APIServer.Port)}
+		if in.EtcdBalanced() {
 			b.Witness = net.JoinHostPort(n.Address, port)
 		}
-		door.Backends = append(door.Backends, b)
+		api.Backends = append(api.Backends, b)
 	}
-	if isNode(sc.Self) && sc.podFailover() {
-		door.Service = sc.Spec.Network.APIService().String()
+	if isNode(in.Self) && in.podFailover() {
+		api.Service = in.Spec.Network.APIService().String()
 	}
-	ways := []config.Way{door}
-	if sc.Self.ControlPlane && sc.EtcdBalanced() {
-		ways = append(ways, etcdWay(sc))
+	listeners := []config.Way{api}
+	if in.Self.ControlPlane && in.EtcdBalanced() {
+		listeners = append(listeners, etcdListener(in))
 	}
-	f := config.File{Stamp: service.StampMark, Admin: config.Admin{Listen: net.JoinHostPort(layout.Loopback, sc.Layout.Balancer.HealthPort)},
-		Ways: ways, VIPs: virtualRouter(sc)}.WithDefaults()
-	if sc.Spec.Keep != nil {
-		f.Admin.Textfile = sc.Layout.Own.Keep.Metrics
+	f := config.File{Stamp: service.StampMark, Admin: config.Admin{Listen: net.JoinHostPort(layout.Loopback, in.Layout.Balancer.HealthPort)},
+		Ways: listeners, VIPs: virtualRouter(in)}.WithDefaults()
+	if in.Spec.Keep != nil {
+		f.Admin.Textfile = in.Layout.Own.Keep.Metrics
 	}
 	if err := f.Validate(); err != nil {
-		return f, fmt.Errorf("load balancer of %s: %w", sc.Self.Name, err)
+		return f, fmt.Errorf("load balancer of %s: %w", in.Self.Name, err)
 	}
 	return f, nil
 }
@@ -131,21 +131,21 @@ const (
 
 // readycheck returns how long an API server waits for etcd before it reports that it is not ready. quorate leaves the flag at its
 // default, because one second is the likely, though unproven, cause of failed creates on a busy machine.
-func readycheck(sc Inputs) time.Duration {
-	if d, err := time.ParseDuration(sc.extra("kube-apiserver")[readycheckFlag]); err == nil && d > 0 {
+func readycheck(in Inputs) time.Duration {
+	if d, err := time.ParseDuration(in.extra("kube-apiserver")[readycheckFlag]); err == nil && d > 0 {
 		return d
 	}
 	return 2 * time.Second // the flag's default
 }
 
-func etcdWay(sc Inputs) config.Way {
-	client := sc.Layout.PKI.Leaf(pki.APIServerEtcdClient)
-	w := config.Way{Name: EtcdWay, Listen: []string{net.JoinHostPort(layout.Loopback, sc.Layout.Balancer.EtcdPort)}, Check: config.Check{
-		Kind: config.KindEtcd, CA: sc.Layout.PKI.EtcdCA.Cert, Certificate: client.Cert, Key: client.Key, ClusterID: sc.EtcdCluster,
+func etcdListener(in Inputs) config.Way {
+	client := in.Layout.PKI.Leaf(pki.APIServerEtcdClient)
+	w := config.Way{Name: EtcdWay, Listen: []string{net.JoinHostPort(layout.Loopback, in.Layout.Balancer.EtcdPort)}, Check: config.Check{
+		Kind: config.KindEtcd, CA: in.Layout.PKI.EtcdCA.Cert, Certificate: client.Cert, Key: client.Key, ClusterID: in.EtcdCluster,
 	}}
-	for _, m := range topology.ByName(sc.EtcdMembers) {
-		at := net.JoinHostPort(cmp.Or(sc.MembersAt[m.Name], m.Address), sc.Layout.Etcd.ClientPort)
-		w.Backends = append(w.Backends, config.Backend{Name: m.Name, Address: at, Preferred: m.Name == sc.Self.Name})
+	for _, m := range topology.ByName(in.EtcdMembers) {
+		at := net.JoinHostPort(cmp.Or(in.MembersAt[m.Name], m.Address), in.Layout.Etcd.ClientPort)
+		w.Backends = append(w.Backends, config.Backend{Name: m.Name, Address: at, Preferred: m.Name == in.Self.Name})
 	}
 	return w
 }
@@ -188,48 +188,48 @@ type FailoverTimes struct {
 
 // FailoverTimesOf returns the failover times of the cluster's load balancers. nginx has no health checks, so it relies on the clients'
 // HTTP/2 pings.
-func FailoverTimesOf(sc Inputs) (FailoverTimes, error) {
-	election := electionTime(sc)
-	switch lb := sc.Spec.LoadBalancer; lb.Kind {
+func FailoverTimesOf(in Inputs) (FailoverTimes, error) {
+	election := electionTime(in)
+	switch lb := in.Spec.LoadBalancer; lb.Kind {
 	case spec.NoBalancer:
 		return FailoverTimes{Kind: spec.NoBalancer, Election: election}, nil
 	case spec.HAProxyBalancer:
-		every := time.Duration(sc.haproxy().CheckMilliseconds) * time.Millisecond
+		every := time.Duration(in.haproxy().CheckMilliseconds) * time.Millisecond
 		// At worst, the next check is an interval away, times out, is retried and times out again.
 		return FailoverTimes{Kind: lb.Kind, Interval: every, Standing: every + checkAgain + 2*checkHangs, Election: election}, nil
 	case spec.ExternalBalancer:
 		return FailoverTimes{Kind: lb.Kind, Election: election}, nil
 	}
-	if onlyOwn := sc.Local() && len(sc.Spec.Adopted.Runs) == 0; !sc.Builtin() && !onlyOwn {
+	if onlyOwn := in.Local() && len(in.Spec.Adopted.Runs) == 0; !in.Builtin() && !onlyOwn {
 		return FailoverTimes{Kind: "nginx", Standing: pingAfter + pingTimeout, Election: election}, nil
 	}
-	f, err := balancerConfig(sc)
+	f, err := balancerConfig(in)
 	if err != nil {
 		return FailoverTimes{}, err
 	}
-	door := f.Ways[0]
+	api := f.Ways[0]
 	// A host without a local etcd member may lose all members at once. Only its load balancer's network may be at fault then, so that
 	// reports nothing.
-	told := sc.EtcdBalanced() && !slices.ContainsFunc(sc.APIServers, func(n topology.Node) bool { return !n.Etcd })
-	on := FailoverTimes{Kind: sc.Spec.LoadBalancer.Kind, Interval: door.Interval(), Standing: door.Detection(), Election: election,
-		EtcdReset: sc.EtcdBalanced(), Told: told, Pods: sc.podFailover()}
+	told := in.EtcdBalanced() && !slices.ContainsFunc(in.APIServers, func(n topology.Node) bool { return !n.Etcd })
+	on := FailoverTimes{Kind: in.Spec.LoadBalancer.Kind, Interval: api.Interval(), Standing: api.Detection(), Election: election,
+		EtcdReset: in.EtcdBalanced(), Told: told, Pods: in.podFailover()}
 	if on.Told {
-		on.CutOff = config.Way{Check: door.Check}.Detection() + door.Interval()
+		on.CutOff = config.Way{Check: api.Check}.Detection() + api.Interval()
 		return on, nil
 	}
 	// The API server checks etcd every half timeout, and waits one timeout. The load balancer's next check then sees the result.
-	on.CutOff = readycheck(sc)*3/2 + door.Interval() + door.Check.CutOff.Std()
+	on.CutOff = readycheck(in)*3/2 + api.Interval() + api.Check.CutOff.Std()
 	return on, nil
 }
 
 // electionTime returns the longest time until an etcd election. A follower starts one between one and two election timeouts after it last
 // heard from the leader. The default timeout is a second (https://etcd.io/docs/v3.6/tuning/#time-parameters).
-func electionTime(sc Inputs) time.Duration {
-	if len(sc.EtcdMembers) < 2 {
+func electionTime(in Inputs) time.Duration {
+	if len(in.EtcdMembers) < 2 {
 		return 0
 	}
 	timeout := time.Second
-	if ms, err := strconv.Atoi(cmp.Or(sc.extra("etcd")["election-timeout"], sc.ElectionTimeout)); err == nil && ms > 0 {
+	if ms, err := strconv.Atoi(cmp.Or(in.extra("etcd")["election-timeout"], in.ElectionTimeout)); err == nil && ms > 0 {
 		timeout = time.Duration(ms) * time.Millisecond
 	}
 	return 2 * timeout

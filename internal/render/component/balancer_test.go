@@ -14,9 +14,9 @@ import (
 )
 
 func builtin(self string) component.Inputs {
-	sc := componenttest.Prod(self)
-	sc.Spec.LoadBalancer.Kind, sc.EtcdCluster, sc.BalancerSum = spec.BuiltinBalancer, "cdf818194e3a8c32", "0123"
-	return sc
+	in := componenttest.Prod(self)
+	in.Spec.LoadBalancer.Kind, in.EtcdCluster, in.BalancerSum = spec.BuiltinBalancer, "cdf818194e3a8c32", "0123"
+	return in
 }
 
 func TestBalancer(t *testing.T) {
@@ -38,7 +38,7 @@ func TestBalancer(t *testing.T) {
 }
 
 // The API server's flags do not change when hosts are added or removed.
-func TestAPIServerKeepsItsWay(t *testing.T) {
+func TestAPIServerKeepsItsRoute(t *testing.T) {
 	three := builtin("cp1")
 	one := builtin("cp1")
 	one.EtcdMembers, one.APIServers = one.EtcdMembers[:1], one.APIServers[:1]
@@ -53,7 +53,7 @@ func TestAPIServerKeepsItsWay(t *testing.T) {
 }
 
 // The unit must change with the binary, so that a new build takes over from the old one.
-func TestBalancerKnowsItsProgram(t *testing.T) {
+func TestBalancerKnowsItsBinary(t *testing.T) {
 	a, b := builtin("w1"), builtin("w1")
 	b.BalancerSum = "4567"
 	sa, _ := component.Balancer(a)
@@ -66,11 +66,11 @@ func TestBalancerKnowsItsProgram(t *testing.T) {
 // With many nodes, health checks are less frequent. A few more nodes change nothing.
 func TestBalancerManyNodes(t *testing.T) {
 	interval := func(nodes int) string {
-		sc := builtin("w1")
-		for len(sc.Nodes) < nodes {
-			sc.Nodes = append(sc.Nodes, topology.Node{Name: fmt.Sprint("n", len(sc.Nodes)), Worker: true})
+		in := builtin("w1")
+		for len(in.Nodes) < nodes {
+			in.Nodes = append(in.Nodes, topology.Node{Name: fmt.Sprint("n", len(in.Nodes)), Worker: true})
 		}
-		s := mustRender(t, component.Balancer, sc)
+		s := mustRender(t, component.Balancer, in)
 		f, err := config.Parse(s.Rendered()[0].Content)
 		if err != nil {
 			t.Fatal(err)
@@ -88,11 +88,11 @@ func TestCutOffIsPromised(t *testing.T) {
 	apart.EtcdMembers = []topology.Node{{Name: "e1", Address: "10.0.0.31", Etcd: true}}
 	apart.APIServers = []topology.Node{{Name: "cp1", Address: "10.0.0.11", ControlPlane: true}}
 	for _, at := range []struct {
-		sc   component.Inputs
+		in   component.Inputs
 		told bool
 		want time.Duration
 	}{{beside, true, time.Second}, {apart, false, 5250 * time.Millisecond}} {
-		if on, err := component.FailoverTimesOf(at.sc); err != nil || on.Told != at.told || on.CutOff != at.want {
+		if on, err := component.FailoverTimesOf(at.in); err != nil || on.Told != at.told || on.CutOff != at.want {
 			t.Errorf("%+v, %v; want %t, %v", on, err, at.told, at.want)
 		}
 	}

@@ -92,8 +92,8 @@ const (
 	OwnProxy           // quorate-lb
 )
 
-// Renderer renders one service of the host sc.Self.
-type Renderer func(sc Inputs) (service.Service, error)
+// Renderer renders one service of the host in.Self.
+type Renderer func(in Inputs) (service.Service, error)
 
 // before reports whether the cluster's Kubernetes version is older than a minor version such as "v1.36".
 func (c Inputs) before(minor string) bool {

@@ -36,11 +36,11 @@ func dump(s service.Service) string {
 // TestSecurityLevels checks the effect of spec.security on the rendered components.
 func TestSecurityLevels(t *testing.T) {
 	for _, level := range []string{"baseline", "restricted"} {
-		sc := componenttest.Prod("cp1")
-		sc.Spec.Security = level
+		in := componenttest.Prod("cp1")
+		in.Spec.Security = level
 		var out strings.Builder
 		for _, name := range []string{"kube-apiserver", "kubelet"} {
-			s, err := renderers[name](sc)
+			s, err := renderers[name](in)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -52,10 +52,10 @@ func TestSecurityLevels(t *testing.T) {
 
 // The level privileged is equivalent to the default, and restarts nothing.
 func TestPrivilegedIsTheDefault(t *testing.T) {
-	sc := componenttest.Prod("cp1")
-	was := mustRender(t, component.APIServer, sc)
-	sc.Spec.Security = spec.SecurityPrivileged
-	if is, err := component.APIServer(sc); err != nil || is.Stamp() != was.Stamp() {
+	in := componenttest.Prod("cp1")
+	was := mustRender(t, component.APIServer, in)
+	in.Spec.Security = spec.SecurityPrivileged
+	if is, err := component.APIServer(in); err != nil || is.Stamp() != was.Stamp() {
 		t.Errorf("another stamp (%v)", err)
 	}
 }
@@ -75,11 +75,11 @@ func TestServices(t *testing.T) {
 // An IPv6 gateway responds to the first pod at once. With IPv4, the plugin creates the bridge, so that the unit does not change.
 func TestGatewayIsThereFirst(t *testing.T) {
 	for second, want := range map[string]bool{"": false, "fd00:10:244:3::/64": true} {
-		sc := componenttest.Prod("w1")
-		if sc.Self.SecondPodCIDR = second; want {
-			sc.Spec.Network.PodCIDR += ",fd00:10:244::/48"
+		in := componenttest.Prod("w1")
+		if in.Self.SecondPodCIDR = second; want {
+			in.Spec.Network.PodCIDR += ",fd00:10:244::/48"
 		}
-		s, err := component.PodNetwork(sc)
+		s, err := component.PodNetwork(in)
 		if err != nil || strings.Contains(s.Unit, "cni0") != want || strings.Contains(s.Unit, " fd00:10:244:3::1/64 dev cni0 nodad") != want {
 			t.Errorf("%q: %v\n%s", second, err, s.Unit)
 		}

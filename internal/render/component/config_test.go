@@ -84,11 +84,11 @@ func TestRefusals(t *testing.T) {
 	pause.ImagePause = ""
 	for _, c := range []struct {
 		render component.Renderer
-		sc     component.Inputs
+		in     component.Inputs
 		want   string
 	}{{component.APIServer, none, "etcd"}, {component.PodNetwork, share, "w1"}, {component.Kubelet, net, "serviceCIDR"},
 		{component.Containerd, pause, "pause"}} {
-		if _, err := c.render(c.sc); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := c.render(c.in); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("want an error about %s, got %v", c.want, err)
 		}
 	}
@@ -118,9 +118,9 @@ func TestKubeconfigs(t *testing.T) {
 // Kubelets before 1.36 need a restart for a renewed serving certificate, unless it is self-signed.
 func TestKubeletReadsOnce(t *testing.T) {
 	for version, once := range map[string]int{"v1.34.3": 1, "v1.35.12": 1, "v1.36.0": 0, "v1.37.1": 0} {
-		sc := componenttest.Prod("cp1")
-		sc.Spec.Kubernetes.Version = version
-		s, err := component.Kubelet(sc)
+		in := componenttest.Prod("cp1")
+		in.Spec.Kubernetes.Version = version
+		s, err := component.Kubelet(in)
 		if err != nil || len(s.Once) != once {
 			t.Errorf("%s: %q, %v", version, s.Once, err)
 		}
@@ -129,9 +129,9 @@ func TestKubeletReadsOnce(t *testing.T) {
 
 func TestKubeletFieldNewerThanOurTypes(t *testing.T) {
 	for field, known := range map[string]bool{"defaultPodSysctls": true, "defaultPodLimits": false} {
-		sc := componenttest.Prod("cp1")
-		sc.Spec.KubeletConfiguration = map[string]any{field: map[string]any{"net.core.somaxconn": "1024"}}
-		s, err := component.Kubelet(sc)
+		in := componenttest.Prod("cp1")
+		in.Spec.KubeletConfiguration = map[string]any{field: map[string]any{"net.core.somaxconn": "1024"}}
+		s, err := component.Kubelet(in)
 		if (err == nil) != known || known && !slices.ContainsFunc(s.Files, func(f service.File) bool {
 			return strings.Contains(string(f.Content), field)
 		}) {

@@ -51,18 +51,18 @@ disabled_plugins = [
 
 // Containerd renders the container runtime of every node. Containers survive its restart, because the shims are daemonized and the unit
 // has KillMode=process.
-func Containerd(sc Inputs) (service.Service, error) {
-	if sc.ImagePause == "" {
-		return service.Service{}, fmt.Errorf("containerd on %s: no pause image is known; this is a bug in quorate", sc.Self.Name)
+func Containerd(in Inputs) (service.Service, error) {
+	if in.ImagePause == "" {
+		return service.Service{}, fmt.Errorf("containerd on %s: no pause image is known; this is a bug in quorate", in.Self.Name)
 	}
-	at, l := sc.Layout.Containerd, sc.Layout
+	at, l := in.Layout.Containerd, in.Layout
 	plugins := l.CNI.Bin
-	if !sc.bridged() { // where CNI plugins install their binaries
+	if !in.bridged() { // where CNI plugins install their binaries
 		plugins += "', '" + l.CNI.Others[0]
 	}
-	config := fmt.Sprintf(containerdConfig, at.Socket, sc.ImagePause, plugins, l.CNI.Conf, l.Bin, at.Root, at.State, at.Registries)
+	config := fmt.Sprintf(containerdConfig, at.Socket, in.ImagePause, plugins, l.CNI.Conf, l.Bin, at.Root, at.State, at.Registries)
 	s := service.UnitService(l.Unit(model.Containerd), service.Unit{
-		Cluster:     sc.Cluster,
+		Cluster:     in.Cluster,
 		Description: "containerd container runtime",
 		Docs:        "https://containerd.io",
 		Exec:        l.Binary("containerd") + " --config=" + at.Config,

@@ -20,43 +20,43 @@ import (
 
 // ControllerManager renders kube-controller-manager for a control plane node. The instances elect a leader. It allocates the nodes' pod
 // CIDRs, except with the bridge network, where quorate does (Client.SetPodCIDR).
-func ControllerManager(sc Inputs) (service.Service, error) {
-	root := sc.Layout
-	sc.Layout = root.For(model.ControllerManager)
-	at, keys := sc.Layout.ControllerManager, sc.Layout.PKI
-	conf, err := sc.byPath(at.Kubeconfig, sc.localAPIServer(), pki.ControllerManagerClient)
+func ControllerManager(in Inputs) (service.Service, error) {
+	root := in.Layout
+	in.Layout = root.For(model.ControllerManager)
+	at, keys := in.Layout.ControllerManager, in.Layout.PKI
+	conf, err := in.byPath(at.Kubeconfig, in.localAPIServer(), pki.ControllerManagerClient)
 	if err != nil {
 		return service.Service{}, err
 	}
 	flags := serving(keys, at.Kubeconfig, pki.ControllerManagerServer, map[string]string{
 		"kubeconfig":                       at.Kubeconfig,
-		"cluster-name":                     sc.Cluster,
+		"cluster-name":                     in.Cluster,
 		"cluster-signing-cert-file":        keys.CA.Cert,
 		"cluster-signing-key-file":         keys.CA.Key,
-		"cluster-signing-duration":         signingDuration(sc),
+		"cluster-signing-duration":         signingDuration(in),
 		"root-ca-file":                     keys.CA.Cert,
 		"service-account-private-key-file": keys.SAKey,
-		"service-cluster-ip-range":         sc.Spec.Network.ServiceCIDR,
+		"service-cluster-ip-range":         in.Spec.Network.ServiceCIDR,
 		"use-service-account-credentials":  "true",
 		// The last two sign kube-public/cluster-info and remove expired tokens.
 		"controllers":         "*,bootstrapsigner,tokencleaner",
 		"leader-elect":        "true",
-		"allocate-node-cidrs": strconv.FormatBool(!sc.bridged()),
+		"allocate-node-cidrs": strconv.FormatBool(!in.bridged()),
 		"profiling":           "false",
 		// Terminated pods are retained for inspection, up to this limit.
 		"terminated-pod-gc-threshold": "1000",
 	})
-	if !sc.bridged() {
-		flags["cluster-cidr"] = sc.Spec.Network.PodCIDR
-		maskSizes(flags, sc.Spec.Network)
+	if !in.bridged() {
+		flags["cluster-cidr"] = in.Spec.Network.PodCIDR
+		maskSizes(flags, in.Spec.Network)
 	}
-	return private(service.UnitService(sc.Layout.Unit(model.ControllerManager), service.Unit{
-		Cluster:     sc.Cluster,
+	return private(service.UnitService(in.Layout.Unit(model.ControllerManager), service.Unit{
+		Cluster:     in.Cluster,
 		Description: "Kubernetes controller manager",
 		Docs:        "https://kubernetes.io/docs/reference/command-line-tools-reference/kube-controller-manager/",
-		After:       []string{sc.Layout.Service(model.APIServer)},
-		Exec:        service.CommandLine(sc.Layout.Binary("kube-controller-manager"), flags, sc.extra("kube-controller-manager")),
-		Service:     slices.Concat([]string{"LimitNOFILE=65536"}, confined, pings, sc.environment("kube-controller-manager")),
+		After:       []string{in.Layout.Service(model.APIServer)},
+		Exec:        service.CommandLine(in.Layout.Binary("kube-controller-manager"), flags, in.extra("kube-controller-manager")),
+		Service:     slices.Concat([]string{"LimitNOFILE=65536"}, confined, pings, in.environment("kube-controller-manager")),
 	}, []string{pki.ControllerManagerClient, pki.ControllerManagerServer}, conf),
 		root, model.ControllerManager, reads(flags, keys.Leaf(pki.ControllerManagerClient))...), nil
 }
@@ -75,45 +75,45 @@ func (c Inputs) SigningCert() string {
 
 // signingDuration returns the lifetime of kubelet certificates, which is the same as that of all others. Kubelets renew theirs
 // automatically.
-func signingDuration(sc Inputs) string {
-	return fmt.Sprintf("%dh", sc.Spec.PKI.CertificateDays*24)
+func signingDuration(in Inputs) string {
+	return fmt.Sprintf("%dh", in.Spec.PKI.CertificateDays*24)
 }
 
 // Scheduler renders kube-scheduler for a control plane node. The instances elect a leader.
-func Scheduler(sc Inputs) (service.Service, error) {
-	root := sc.Layout
-	sc.Layout = root.For(model.Scheduler)
-	at, keys := sc.Layout.Scheduler, sc.Layout.PKI
-	conf, err := sc.byPath(at.Kubeconfig, sc.localAPIServer(), pki.SchedulerClient)
+func Scheduler(in Inputs) (service.Service, error) {
+	root := in.Layout
+	in.Layout = root.For(model.Scheduler)
+	at, keys := in.Layout.Scheduler, in.Layout.PKI
+	conf, err := in.byPath(at.Kubeconfig, in.localAPIServer(), pki.SchedulerClient)
 	if err != nil {
 		return service.Service{}, err
 	}
-	config, err := schedulerConfig(sc)
+	config, err := schedulerConfig(in)
 	if err != nil {
 		return service.Service{}, err
 	}
 	flags := serving(keys, at.Kubeconfig, pki.SchedulerServer, map[string]string{"config": at.Config})
-	return private(service.UnitService(sc.Layout.Unit(model.Scheduler), service.Unit{
-		Cluster:     sc.Cluster,
+	return private(service.UnitService(in.Layout.Unit(model.Scheduler), service.Unit{
+		Cluster:     in.Cluster,
 		Description: "Kubernetes scheduler",
 		Docs:        "https://kubernetes.io/docs/reference/command-line-tools-reference/kube-scheduler/",
-		After:       []string{sc.Layout.Service(model.APIServer)},
-		Exec:        service.CommandLine(sc.Layout.Binary("kube-scheduler"), flags, sc.extra("kube-scheduler")),
-		Service:     slices.Concat([]string{"LimitNOFILE=65536"}, confined, pings, sc.environment("kube-scheduler")),
+		After:       []string{in.Layout.Service(model.APIServer)},
+		Exec:        service.CommandLine(in.Layout.Binary("kube-scheduler"), flags, in.extra("kube-scheduler")),
+		Service:     slices.Concat([]string{"LimitNOFILE=65536"}, confined, pings, in.environment("kube-scheduler")),
 	}, []string{pki.SchedulerClient, pki.SchedulerServer}, conf,
 		config),
 		root, model.Scheduler, reads(flags, keys.Leaf(pki.SchedulerClient))...), nil
 }
 
 // schedulerConfig returns the scheduler's configuration file, with the user's fields merged over the defaults.
-func schedulerConfig(sc Inputs) (service.File, error) {
-	at := sc.Layout.Scheduler
+func schedulerConfig(in Inputs) (service.File, error) {
+	at := in.Layout.Scheduler
 	text, err := renderWith(scheduler.KubeSchedulerConfiguration{
 		TypeMeta:               metav1.TypeMeta{APIVersion: scheduler.SchemeGroupVersion.String(), Kind: "KubeSchedulerConfiguration"},
 		ClientConnection:       component.ClientConnectionConfiguration{Kubeconfig: at.Kubeconfig},
 		LeaderElection:         component.LeaderElectionConfiguration{LeaderElect: new(true)},
 		DebuggingConfiguration: component.DebuggingConfiguration{EnableProfiling: new(false)},
-	}, "spec.kubeSchedulerConfiguration", sc.Spec.KubeSchedulerConfiguration)
+	}, "spec.kubeSchedulerConfiguration", in.Spec.KubeSchedulerConfiguration)
 	if err != nil {
 		return service.File{}, fmt.Errorf("write %s: %w", at.Config, err)
 	}

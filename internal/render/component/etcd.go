@@ -60,9 +60,9 @@ func Etcd(c EtcdConfig) service.Service {
 
 // etcdOfHost renders the member of a host, always with the initial cluster state "existing". Only the bootstrap step overrides that, in a
 // file that does not survive a reboot, so that a member that has lost its data never starts a new, empty cluster.
-func etcdOfHost(sc Inputs) (service.Service, error) {
-	return Etcd(EtcdConfig{Layout: sc.Layout, Cluster: sc.Cluster, Self: sc.Self, Members: sc.Members,
-		State: etcd.Existing, Version: sc.Spec.Artifacts.Versions["etcd"], ExtraArgs: sc.extra("etcd"), Env: sc.environment("etcd")}), nil
+func etcdOfHost(in Inputs) (service.Service, error) {
+	return Etcd(EtcdConfig{Layout: in.Layout, Cluster: in.Cluster, Self: in.Self, Members: in.Members,
+		State: etcd.Existing, Version: in.Spec.Artifacts.Versions["etcd"], ExtraArgs: in.extra("etcd"), Env: in.environment("etcd")}), nil
 }
 
 // EtcdInitialEnv returns the environment file that etcd reads only while its data directory is empty. It is kept up to date anyway,
@@ -177,9 +177,9 @@ const (
 )
 
 // EtcdQuota returns the maximum size of the database of the host's etcd member, in bytes.
-func EtcdQuota(sc Inputs) int64 {
-	own, _ := strconv.ParseInt(sc.extra("etcd")[quotaFlag], 10, 64)
-	if sc.Pods[model.Etcd] || sc.Layout.Origins.Cloned(model.Etcd) || sc.Layout.Origins.EtcdUnmanaged() { // quorate renders no unit
+func EtcdQuota(in Inputs) int64 {
+	own, _ := strconv.ParseInt(in.extra("etcd")[quotaFlag], 10, 64)
+	if in.Pods[model.Etcd] || in.Layout.Origins.Cloned(model.Etcd) || in.Layout.Origins.EtcdUnmanaged() { // quorate renders no unit
 		return cmp.Or(own, defaultQuota)
 	}
 	return cmp.Or(own, etcdQuota)

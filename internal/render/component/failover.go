@@ -32,22 +32,22 @@ type failover struct {
 // failoverOf renders the failover unit, which every node has. The process exits at once if the configuration names no Service, so a
 // reload both starts and stops it. The unit is separate so that the process that accepts connections needs no capabilities, and no
 // restart to get them.
-func failoverOf(sc Inputs, root layout.Layout, program string) failover {
-	if !isNode(sc.Self) {
+func failoverOf(in Inputs, root layout.Layout, binary string) failover {
+	if !isNode(in.Self) {
 		return failover{}
 	}
 	first, second, user := root.Service(model.Balancer), path.Base(root.Balancer.Failover), root.User(model.Balancer)
 	unit := strings.Join(slices.Concat([]string{
 		"[Unit]",
 		"Description=Failover of this node's connections to the kubernetes Service",
-		"X-Quorate=" + sc.Cluster,
+		"X-Quorate=" + in.Cluster,
 		"PartOf=" + first,
 		"StartLimitIntervalSec=0",
 		"",
 		"[Service]",
 		"User=" + user,
 		"Group=" + user,
-		"ExecStart=" + program + " -config " + root.Balancer.Config + " -failover",
+		"ExecStart=" + binary + " -config " + root.Balancer.Config + " -failover",
 		"Restart=on-failure",
 		"RestartSec=1s",
 		"TimeoutStopSec=5s",

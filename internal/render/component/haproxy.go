@@ -28,16 +28,16 @@ import (
 // /healthz returns 503 if another load balancer reaches an API server and this one does not. The load balancers report that to each other
 // at /reaches on the statistics port. Each host generates the credentials for its statistics page on first start. The distribution's
 // haproxy.service is left alone.
-func HAProxy(sc Inputs) (service.Service, error) {
-	config, err := haproxyConfig(sc)
+func HAProxy(in Inputs) (service.Service, error) {
+	config, err := haproxyConfig(in)
 	if err != nil {
 		return service.Service{}, err
 	}
-	if sc.CADigest != "" {
-		config += "# CA certificates: " + sc.CADigest + "\n"
+	if in.CADigest != "" {
+		config += "# CA certificates: " + in.CADigest + "\n"
 	}
-	at := sc.Layout.HAProxy
-	unit := balancerUnit(sc, "Load balancer to the Kubernetes API servers (HAProxy)", []string{
+	at := in.Layout.HAProxy
+	unit := balancerUnit(in, "Load balancer to the Kubernetes API servers (HAProxy)", []string{
 		"Documentation=https://docs.haproxy.org/2.6/configuration.html",
 	}, []string{
 		"Type=notify",
@@ -68,7 +68,7 @@ func HAProxy(sc Inputs) (service.Service, error) {
 		"RestrictNamespaces=yes",
 		"RestrictSUIDSGID=yes",
 	})
-	s := service.Service{Name: sc.Layout.Unit(model.HAProxy), Unit: unit, Reload: true, Resumes: true,
+	s := service.Service{Name: in.Layout.Unit(model.HAProxy), Unit: unit, Reload: true, Resumes: true,
 		Files: []service.File{{File: host.File{Path: at.Config, Content: []byte(config)}}}}
 	s.Verify = [][]string{s.VerifyUnit(), // no -q, which would hide the error
 		{"env", statsUser + "=none", statsPassword + "=none", at.Binary, "-c", "-f", "{}" + at.Config}}
@@ -87,19 +87,19 @@ const (
 	statsPassword = "QUORATE_STATS_PASSWORD"
 )
 
-func haproxyConfig(sc Inputs) (string, error) {
-	_, port, err := net.SplitHostPort(sc.Endpoint())
+func haproxyConfig(in Inputs) (string, error) {
+	_, port, err := net.SplitHostPort(in.Endpoint())
 	if err != nil {
-		return "", fmt.Errorf("HAProxy of %s: spec.controlPlaneEndpoint %q: %w", sc.Self.Name, sc.Endpoint(), err)
+		return "", fmt.Errorf("HAProxy of %s: spec.controlPlaneEndpoint %q: %w", in.Self.Name, in.Endpoint(), err)
 	}
-	if len(sc.APIServers) == 0 {
-		return "", fmt.Errorf("HAProxy on %s: no API server to route to; bring one up first", sc.Self.Name)
+	if len(in.APIServers) == 0 {
+		return "", fmt.Errorf("HAProxy on %s: no API server to route to; bring one up first", in.Self.Name)
 	}
-	o := sc.haproxy()
+	o := in.haproxy()
 	// A server that responds with another status, as it does during a graceful shutdown, gets no new connections but retains its open
 	// ones (L7OKC). An unresponsive server loses them.
 	expect := "http-check expect error-status L7OKC status 200"
-	if sc.refusesAnonymous() { // a 401 also shows that the server works
+	if in.refusesAnonymous() { // a 401 also shows that the server works
 		expect = "http-check expect error-status L7OKC rstatus ^(200|401)$"
 	}
 	slowly := ""
@@ -114,12 +114,12 @@ func haproxyConfig(sc Inputs) (string, error) {
 		limits += fmt.Sprintf(" maxqueue %d", o.ServerMaxQueue)
 	}
 	var servers []string
-	for _, n := range topology.ByName(sc.APIServers) {
-		servers = append(servers, "  server "+n.Name+" "+net.JoinHostPort(n.Address, sc.Layout.APIServer.Port))
+	for _, n := range topology.ByName(in.APIServers) {
+		servers = append(servers, "  server "+n.Name+" "+net.JoinHostPort(n.Address, in.Layout.APIServer.Port))
 	}
 	others, nobody := "", "\n"
-	for _, n := range sc.LoadBalancers {
-		if n.Name != sc.Self.Name {
+	for _, n := range in.LoadBalancers {
+		if n.Name != in.Self.Name {
 			others += "  server " + peerMark + n.Name + " " + net.JoinHostPort(n.Address, strconv.Itoa(o.StatsPort)) + "\n"
 		}
 	}
@@ -131,16 +131,16 @@ func haproxyConfig(sc Inputs) (string, error) {
 		admin = "  stats admin if TRUE\n"
 	}
 	bind := "bind :"
-	if sc.anyAddress() == "::" { // this accepts IPv4 too
+	if in.anyAddress() == "::" { // this accepts IPv4 too
 		bind += "::"
 	}
 	return strings.NewReplacer(
 		"bind :{stats}", bind+strconv.Itoa(o.StatsPort),
-		"{maxconn}", strconv.Itoa(o.MaxConnections), "{run}", sc.Layout.HAProxy.Run, "{connect}", strconv.Itoa(o.ConnectSeconds),
+		"{maxconn}", strconv.Itoa(o.MaxConnections), "{run}", in.Layout.HAProxy.Run, "{connect}", strconv.Itoa(o.ConnectSeconds),
 		"{idle}", strconv.Itoa(o.IdleMinutes), "{queue}", strconv.Itoa(o.QueueSeconds), "{balance}", o.Balance,
-		"bind :{port}", bind+strings.Join(sc.listens(port), "\n  "+bind),
-		"{expect}", expect, "{ca}", sc.Layout.PKI.CA.Cert, "{inter}", strconv.Itoa(o.CheckMilliseconds), "{slowly}", slowly,
-		"{limits}", limits, "{servers}", strings.Join(servers, "\n"), "{health}", sc.Layout.HAProxy.HealthPort,
+		"bind :{port}", bind+strings.Join(in.listens(port), "\n  "+bind),
+		"{expect}", expect, "{ca}", in.Layout.PKI.CA.Cert, "{inter}", strconv.Itoa(o.CheckMilliseconds), "{slowly}", slowly,
+		"{limits}", limits, "{servers}", strings.Join(servers, "\n"), "{health}", in.Layout.HAProxy.HealthPort,
 		"{hangs}", strconv.FormatInt(checkHangs.Milliseconds(), 10), "{again}", strconv.FormatInt(checkAgain.Milliseconds(), 10),
 		"{others}\n", others, "{nobody}\n", nobody,
 		"{stats}", strconv.Itoa(o.StatsPort), "{admin}\n", admin, "{user}", statsUser, "{password}", statsPassword,
@@ -247,7 +247,7 @@ backend balancers
   default-server check inter 1s fall 1 rise 2
 `
 
-func haproxyAsks(at layout.Layout) []service.Request {
+func haproxyChecks(at layout.Layout) []service.Request {
 	return []service.Request{{URL: local(at.HAProxy.HealthPort, "/quorate"), Seconds: 2},
 		{URL: local(at.HAProxy.HealthPort, "/servers;csv"), Seconds: 2}}
 }

@@ -25,16 +25,16 @@ func twoBalancers(change func(*spec.LoadBalancer)) component.Inputs {
 	lb := spec.LoadBalancer{Kind: spec.HAProxyBalancer, VIP: &spec.VIP{Address: "192.0.2.100/24"}}
 	change(&lb)
 	file := spec.Default(&spec.Cluster{Spec: spec.Spec{LoadBalancer: lb, ControlPlaneEndpoint: "api.t.example:6443"}}, "/")
-	sc := component.Inputs{Cluster: "t", Spec: file.Spec, Layout: layout.Systemd(), Interface: "ens3"}
+	in := component.Inputs{Cluster: "t", Spec: file.Spec, Layout: layout.Systemd(), Interface: "ens3"}
 	for _, n := range []topology.Node{{Name: "cp2", Address: "192.0.2.12"}, {Name: "cp1", Address: "192.0.2.11"},
 		{Name: "cp3", Address: "192.0.2.13"}} {
 		n.ControlPlane = true
-		sc.APIServers = append(sc.APIServers, n)
+		in.APIServers = append(in.APIServers, n)
 	}
-	sc.LoadBalancers = []topology.Node{{Name: "lb1", Address: "192.0.2.41", LoadBalancer: true},
+	in.LoadBalancers = []topology.Node{{Name: "lb1", Address: "192.0.2.41", LoadBalancer: true},
 		{Name: "lb2", Address: "192.0.2.42", LoadBalancer: true}}
-	sc.Self = sc.LoadBalancers[1]
-	return sc
+	in.Self = in.LoadBalancers[1]
+	return in
 }
 
 // rendered returns a service's configuration, with its stamp filled in.
@@ -52,10 +52,10 @@ func TestSharedBalancer(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			sc := twoBalancers(change)
-			sc.VRRPPassword = "Pass1"
-			s := mustRender(t, component.HAProxy, sc)
-			k := mustRender(t, component.Keepalived, sc)
+			in := twoBalancers(change)
+			in.VRRPPassword = "Pass1"
+			s := mustRender(t, component.HAProxy, in)
+			k := mustRender(t, component.Keepalived, in)
 			for kind, text := range map[string]string{"haproxy": rendered(s), "keepalived": rendered(k)} {
 				f, err := lint.Lint(kind, []byte(text), known)
 				if err != nil || f.Kind != kind || len(f.Findings) > 0 || kind == "haproxy" && !f.Leads {
@@ -86,45 +86,45 @@ func card(t *testing.T) string {
 
 // The real binaries accept the rendered configurations.
 func TestSharedBalancerIsValid(t *testing.T) {
-	sc := twoBalancers(func(lb *spec.LoadBalancer) { lb.VIP.Interface = card(t) })
+	in := twoBalancers(func(lb *spec.LoadBalancer) { lb.VIP.Interface = card(t) })
 	dir := t.TempDir()
-	sc.Layout.HAProxy.Run = dir
-	sc.Layout.PKI.CA.Cert = filepath.Join(dir, "ca.crt")
+	in.Layout.HAProxy.Run = dir
+	in.Layout.PKI.CA.Cert = filepath.Join(dir, "ca.crt")
 	shared := pkitest.Keys(t)
-	testenv.WriteFile(t, sc.Layout.PKI.CA.Cert, shared.CA.Cert, 0o600)
-	s := mustRender(t, component.HAProxy, sc)
-	k := mustRender(t, component.Keepalived, sc)
-	for program, text := range map[string]string{"haproxy": rendered(s), "keepalived": rendered(k)} {
-		path := testenv.Binary(t, program)
-		file := filepath.Join(dir, program)
-		if program == "haproxy" { // its user comes with the distribution's package
+	testenv.WriteFile(t, in.Layout.PKI.CA.Cert, shared.CA.Cert, 0o600)
+	s := mustRender(t, component.HAProxy, in)
+	k := mustRender(t, component.Keepalived, in)
+	for binary, text := range map[string]string{"haproxy": rendered(s), "keepalived": rendered(k)} {
+		path := testenv.Binary(t, binary)
+		file := filepath.Join(dir, binary)
+		if binary == "haproxy" { // its user comes with the distribution's package
 			text = strings.NewReplacer("  user haproxy\n", "", "  group haproxy\n", "").Replace(text)
 		}
 		testenv.WriteFile(t, file, text, 0o600)
 		cmd := exec.Command(path, "-c", "-f", file)
-		if program == "keepalived" {
+		if binary == "keepalived" {
 			check := k.Verify[1] // sh -c SCRIPT NAME PROGRAM FILE
 			cmd = exec.Command(check[0], append(check[1:4:4], path, file)...)
 		}
 		cmd.Env = append(os.Environ(), "QUORATE_STATS_USER=u", "QUORATE_STATS_PASSWORD=p")
 		if out, err := cmd.CombinedOutput(); err != nil || strings.Contains(string(out), "[WARNING]") {
-			t.Errorf("%s: %v\n%s", program, err, out)
+			t.Errorf("%s: %v\n%s", binary, err, out)
 		}
 		wrong := strings.NewReplacer("leastconn", "fastest", "virtual_router_id 51", "virtual_router_id 5100").Replace(text)
 		testenv.WriteFile(t, file, wrong, 0o600)
 		again := exec.Command(cmd.Path, cmd.Args[1:]...)
 		again.Env = cmd.Env
 		if out, err := again.CombinedOutput(); err == nil || len(out) == 0 {
-			t.Errorf("%s takes what is wrong, or does not say why: %v %q", program, err, out)
+			t.Errorf("%s takes what is wrong, or does not say why: %v %q", binary, err, out)
 		}
 	}
 }
 
 // Adding or removing a load balancer changes the peers of the others. Adding or removing an API server changes only HAProxy.
 func TestSharedBalancerChanges(t *testing.T) {
-	stamps := func(sc component.Inputs) (string, string) {
-		s := mustRender(t, component.HAProxy, sc)
-		k := mustRender(t, component.Keepalived, sc)
+	stamps := func(in component.Inputs) (string, string) {
+		s := mustRender(t, component.HAProxy, in)
+		k := mustRender(t, component.Keepalived, in)
 		return s.Stamp(), k.Stamp()
 	}
 	was := twoBalancers(func(*spec.LoadBalancer) {})

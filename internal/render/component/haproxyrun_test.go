@@ -20,25 +20,25 @@ import (
 
 // A real HAProxy retains open connections to an API server that is not ready, and closes them once it stops responding.
 func TestHAProxySessions(t *testing.T) {
-	program := testenv.Binary(t, "haproxy")
+	binary := testenv.Binary(t, "haproxy")
 	dir := t.TempDir()
 	certs := lbtest.Certify(t, dir)
 	// A check's handshake must fit into its interval, also on a busy machine.
-	sc := twoBalancers(func(lb *spec.LoadBalancer) { lb.HAProxy = &spec.HAProxy{CheckMilliseconds: 1000} })
-	sc.LoadBalancers, sc.APIServers = sc.LoadBalancers[1:], sc.APIServers[:2]
-	sc.Layout.HAProxy.Run, sc.Layout.PKI.CA.Cert = dir, certs.CA
+	in := twoBalancers(func(lb *spec.LoadBalancer) { lb.HAProxy = &spec.HAProxy{CheckMilliseconds: 1000} })
+	in.LoadBalancers, in.APIServers = in.LoadBalancers[1:], in.APIServers[:2]
+	in.Layout.HAProxy.Run, in.Layout.PKI.CA.Cert = dir, certs.CA
 	servers := map[string]*lbtest.Server{}
 	at := testenv.FreeAddress(t).String()
 	swap := []string{"  user haproxy\n", "", "  group haproxy\n", "", "bind :6443", "bind " + at,
 		"bind :8404", "bind " + testenv.FreeAddress(t).String(), "bind 127.0.0.1:8405", "bind " + testenv.FreeAddress(t).String()}
-	for _, n := range sc.APIServers {
+	for _, n := range in.APIServers {
 		s := lbtest.Serve(t, n.Name, certs, nil)
 		servers[n.Name], swap = s, append(swap, n.Address+":6443", s.Address)
 	}
-	svc := mustRender(t, component.HAProxy, sc)
+	svc := mustRender(t, component.HAProxy, in)
 	file := filepath.Join(dir, "haproxy.cfg")
 	testenv.WriteFile(t, file, strings.NewReplacer(swap...).Replace(rendered(svc)), 0o600)
-	cmd := exec.Command(program, "-db", "-f", file)
+	cmd := exec.Command(binary, "-db", "-f", file)
 	cmd.Env = append(os.Environ(), "QUORATE_STATS_USER=u", "QUORATE_STATS_PASSWORD=p")
 	testenv.Start(t, cmd)
 	ask := func(c *http.Client) (string, error) {

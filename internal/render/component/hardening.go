@@ -110,9 +110,9 @@ func binds(ports []string, more ...string) []string {
 	return []string{"AmbientCapabilities=" + all, "CapabilityBoundingSet=" + all}
 }
 
-func balancerUnit(sc Inputs, description string, about, service []string) string {
+func balancerUnit(in Inputs, description string, about, service []string) string {
 	return strings.Join(slices.Concat([]string{"[Unit]", "Description=" + description}, about, []string{
-		"X-Quorate=" + sc.Cluster,
+		"X-Quorate=" + in.Cluster,
 		"Wants=network-online.target",
 		"After=network-online.target",
 		"StartLimitIntervalSec=0",

@@ -14,15 +14,15 @@ import (
 
 // A service with its own user reads only its copies, including of every key, and never root's files or another service's.
 func TestServicesReadCopies(t *testing.T) {
-	sc := componenttest.Prod("cp1")
-	sc.Members, sc.Spec.Security = sc.EtcdMembers, "restricted"
+	in := componenttest.Prod("cp1")
+	in.Members, in.Spec.Security = in.EtcdMembers, "restricted"
 	for v, least := range map[model.Component]int{model.Etcd: 5, model.APIServer: 17, model.ControllerManager: 8, model.Scheduler: 8} {
-		s, err := component.Table[v].Render(sc)
+		s, err := component.Table[v].Render(in)
 		if err != nil {
 			t.Fatal(err)
 		}
-		root, own := sc.Layout.Kubernetes+"/", sc.Layout.Private(v)+"/"
-		text := strings.ReplaceAll(s.Unit, "EnvironmentFile="+sc.Layout.Etcd.Initial, "") // systemd reads it
+		root, own := in.Layout.Kubernetes+"/", in.Layout.Private(v)+"/"
+		text := strings.ReplaceAll(s.Unit, "EnvironmentFile="+in.Layout.Etcd.Initial, "") // systemd reads it
 		for _, f := range s.Files {
 			text += string(f.Content)
 			if !strings.HasPrefix(f.Path, root) {
@@ -32,7 +32,7 @@ func TestServicesReadCopies(t *testing.T) {
 		if strings.Contains(text, root) {
 			t.Errorf("%s reads root's files:\n%s", v, text)
 		}
-		if s.User != sc.Layout.Unit(v) || !strings.Contains(s.Unit, "\nUser="+s.User+"\nGroup="+s.User+"\n") {
+		if s.User != in.Layout.Unit(v) || !strings.Contains(s.Unit, "\nUser="+s.User+"\nGroup="+s.User+"\n") {
 			t.Errorf("%s runs as %q", v, s.User)
 		}
 		if len(s.Copies) < least {
@@ -44,7 +44,7 @@ func TestServicesReadCopies(t *testing.T) {
 			}
 		}
 		for _, name := range s.Certs {
-			pair := sc.Layout.PKI.Leaf(name)
+			pair := in.Layout.PKI.Leaf(name)
 			for _, from := range []string{pair.Cert, pair.Key} {
 				if !slices.Contains(s.Copies, service.Copy{From: from, To: strings.Replace(from, root, own, 1)}) {
 					t.Errorf("%s has no copy of %s", v, from)
@@ -57,14 +57,14 @@ func TestServicesReadCopies(t *testing.T) {
 // The node-local load balancers share one user, and have a capability only for privileged ports.
 func TestDoorsShareAUser(t *testing.T) {
 	for port, capability := range map[string]bool{"8443": false, "443": true} {
-		sc := builtin("cp1")
-		sc.Spec.ControlPlaneEndpoint = "api.prod.internal:" + port
+		in := builtin("cp1")
+		in.Spec.ControlPlaneEndpoint = "api.prod.internal:" + port
 		for _, v := range model.LocalLBs {
-			s, err := component.Table[v].Render(sc)
+			s, err := component.Table[v].Render(in)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if s.User != sc.Layout.LocalLBUser || !strings.Contains(s.Unit, "\nUser="+s.User+"\nGroup="+s.User+"\n") {
+			if s.User != in.Layout.LocalLBUser || !strings.Contains(s.Unit, "\nUser="+s.User+"\nGroup="+s.User+"\n") {
 				t.Errorf("%s runs as %q", v, s.User)
 			}
 			if strings.Contains(s.Unit, "\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n") != capability ||
@@ -78,12 +78,12 @@ func TestDoorsShareAUser(t *testing.T) {
 // quorate-lb reads copies of certificates and keys, even if the cluster's are in another directory.
 func TestBalancerReadsCopies(t *testing.T) {
 	for _, dir := range []string{"/etc/kubernetes/pki", "/etc/ssl/k8s"} {
-		sc := builtin("cp1")
-		sc.Layout = sc.Layout.With(map[string]string{"pki": dir}, nil, nil)
-		s := mustRender(t, component.Balancer, sc)
+		in := builtin("cp1")
+		in.Layout = in.Layout.With(map[string]string{"pki": dir}, nil, nil)
+		s := mustRender(t, component.Balancer, in)
 		want := []service.Copy{}
 		for _, name := range []string{"apiserver-etcd-client.crt", "apiserver-etcd-client.key", "ca.crt", "etcd/ca.crt"} {
-			want = append(want, service.Copy{From: dir + "/" + name, To: sc.Layout.Private(model.Balancer) + "/pki/" + name})
+			want = append(want, service.Copy{From: dir + "/" + name, To: in.Layout.Private(model.Balancer) + "/pki/" + name})
 		}
 		if !slices.Equal(s.Copies, want) {
 			t.Errorf("copies %v, want %v", s.Copies, want)
@@ -97,8 +97,8 @@ func TestBalancerReadsCopies(t *testing.T) {
 // A mount namespace would hide a kubelet's mounts from containers, and fsGroup needs the setgid bit. In an adopted cluster, mount helpers
 // may need more privileges.
 func TestKubeletMounts(t *testing.T) {
-	sc := componenttest.Prod("w1")
-	ours := mustRender(t, component.Kubelet, sc)
+	in := componenttest.Prod("w1")
+	ours := mustRender(t, component.Kubelet, in)
 	for line := range strings.Lines(ours.Unit) {
 		for _, makes := range []string{"Private", "Protect", "ReadOnly", "ReadWrite", "Inaccessible", "Bind", "TemporaryFileSystem",
 			"RootDirectory", "MountFlags", "RestrictSUIDSGID", "NoNewPrivileges"} {
@@ -107,7 +107,7 @@ func TestKubeletMounts(t *testing.T) {
 			}
 		}
 	}
-	adopted := sc
+	adopted := in
 	adopted.Spec.Adopted, adopted.Layout.Origins = &spec.Adopted{}, model.AllOf(model.FoundPods)
 	theirs := mustRender(t, component.Kubelet, adopted)
 	if !strings.Contains(ours.Unit, "\nRestrictNamespaces=yes\n") || strings.Contains(theirs.Unit, "Restrict") {
@@ -117,9 +117,9 @@ func TestKubeletMounts(t *testing.T) {
 
 // Under SELinux, no tool of the pod network is started directly from within the sandbox.
 func TestPodNetworkWithSELinux(t *testing.T) {
-	sc := componenttest.Prod("w1")
-	sc.SELinux, sc.Spec.Network.Tunnel, sc.Interface = true, true, "eth0"
-	s := mustRender(t, component.PodNetwork, sc)
+	in := componenttest.Prod("w1")
+	in.SELinux, in.Spec.Network.Tunnel, in.Interface = true, true, "eth0"
+	s := mustRender(t, component.PodNetwork, in)
 	text := dump(s)
 	for line := range strings.Lines(text) {
 		key, command, _ := strings.Cut(line, "=")

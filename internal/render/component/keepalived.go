@@ -21,21 +21,21 @@ import (
 //
 // The unit removes the address whenever Keepalived exits, because a killed Keepalived would leave it behind. The distribution's
 // keepalived.service is left alone.
-func Keepalived(sc Inputs) (service.Service, error) {
-	config, err := keepalivedConfig(sc)
+func Keepalived(in Inputs) (service.Service, error) {
+	config, err := keepalivedConfig(in)
 	if err != nil {
 		return service.Service{}, err
 	}
-	at, vip := sc.Layout.Keepalived, sc.Spec.LoadBalancer.VIP
-	takeOff := "-/bin/sh -c 'ip address delete " + vip.Prefix().String() + " dev " + sc.vipInterface() + " 2>/dev/null || true'"
+	at, vip := in.Layout.Keepalived, in.Spec.LoadBalancer.VIP
+	takeOff := "-/bin/sh -c 'ip address delete " + vip.Prefix().String() + " dev " + in.vipInterface() + " 2>/dev/null || true'"
 	applied := "sed -n \"s/^# stamp //p\" " + at.Config + " >" + at.Applied
 	unit := strings.Join([]string{
 		"[Unit]",
 		"Description=Virtual address of the load balancers (Keepalived)",
 		"Documentation=man:keepalived.conf(5)",
-		"X-Quorate=" + sc.Cluster,
+		"X-Quorate=" + in.Cluster,
 		"Wants=network-online.target",
-		"After=network-online.target " + sc.Layout.Service(model.HAProxy),
+		"After=network-online.target " + in.Layout.Service(model.HAProxy),
 		"StartLimitIntervalSec=0",
 		"",
 		"[Service]",
@@ -58,7 +58,7 @@ func Keepalived(sc Inputs) (service.Service, error) {
 		"WantedBy=multi-user.target",
 		"",
 	}, "\n")
-	s := service.Service{Name: sc.Layout.Unit(model.Keepalived), Unit: unit, Reload: true, Resumes: true,
+	s := service.Service{Name: in.Layout.Unit(model.Keepalived), Unit: unit, Reload: true, Resumes: true,
 		Files: []service.File{{File: host.File{Path: at.Config, Content: []byte(config), Mode: 0o600}}}} // it may contain a password
 	s.Verify = [][]string{s.VerifyUnit(), {"sh", "-c", keepalivedTest, "keepalived --config-test", at.Binary, "{}" + at.Config}}
 	return s, nil
@@ -80,18 +80,18 @@ func (c Inputs) vipInterface() string {
 	return cmp.Or(c.Spec.LoadBalancer.VIP.Interface, c.Interface, "unknown")
 }
 
-func keepalivedConfig(sc Inputs) (string, error) {
-	vip := sc.Spec.LoadBalancer.VIP
+func keepalivedConfig(in Inputs) (string, error) {
+	vip := in.Spec.LoadBalancer.VIP
 	if !vip.Prefix().IsValid() {
 		return "", errors.New("virtual IP: spec.loadBalancer.vip.address is missing; write it like 10.0.0.100/24")
 	}
-	priority, peers := sc.vrrpPart()
-	asks := func(path string) string {
+	priority, peers := in.vrrpPart()
+	request := func(path string) string {
 		return fmt.Sprintf(`  script "/usr/bin/curl -s -f --noproxy %s -m 3 -o /dev/null %s"`, layout.Loopback,
-			local(sc.Layout.HAProxy.HealthPort, path))
+			local(in.Layout.HAProxy.HealthPort, path))
 	}
 	lines := []string{"# Written by quorate; changes are overwritten.", "# stamp " + service.StampMark,
-		"global_defs {", "  router_id " + sc.Self.Name}
+		"global_defs {", "  router_id " + in.Self.Name}
 	if vip.PasswordFile == "" {
 		lines = append(lines, "  vrrp_version 3")
 	} else {
@@ -99,12 +99,12 @@ func keepalivedConfig(sc Inputs) (string, error) {
 	}
 	lines = append(lines, "  enable_script_security", "  script_user nobody", "}", "",
 		// An HAProxy that has exited refuses at once. The timeout is long because curl may take two seconds to start on a busy machine.
-		"vrrp_script haproxy {", asks("/quorate"), "  interval 1", "  timeout 4", "  fall 2", "  rise 2", "}", "",
+		"vrrp_script haproxy {", request("/quorate"), "  interval 1", "  timeout 4", "  fall 2", "  rise 2", "}", "",
 		// Wait until the other load balancers have also noticed that no API server responds.
-		"vrrp_script api {", asks("/healthz"), "  interval 1", "  timeout 4", "  fall 4", "  rise 2", "}", "",
+		"vrrp_script api {", request("/healthz"), "  interval 1", "  timeout 4", "  fall 4", "  rise 2", "}", "",
 		"vrrp_instance kubernetes {",
 		"  state BACKUP",
-		"  interface "+sc.vipInterface(),
+		"  interface "+in.vipInterface(),
 		fmt.Sprintf("  virtual_router_id %d", vip.VRID),
 		fmt.Sprintf("  priority %d", priority),
 		fmt.Sprintf("  advert_int %g", float64(vip.AdvertMilliseconds)/1000),
@@ -113,13 +113,13 @@ func keepalivedConfig(sc Inputs) (string, error) {
 		lines = append(lines, "  nopreempt")
 	}
 	if len(peers) > 0 {
-		lines = append(lines, "  unicast_src_ip "+sc.Self.Address, "  unicast_peer {", "    "+strings.Join(peers, "\n    "), "  }")
+		lines = append(lines, "  unicast_src_ip "+in.Self.Address, "  unicast_peer {", "    "+strings.Join(peers, "\n    "), "  }")
 	}
 	if vip.PasswordFile != "" {
-		lines = append(lines, "  authentication {", "    auth_type PASS", "    auth_pass "+sc.VRRPPassword, "  }")
+		lines = append(lines, "  authentication {", "    auth_type PASS", "    auth_pass "+in.VRRPPassword, "  }")
 	}
 	lines = append(lines,
-		"  virtual_ipaddress {", "    "+vip.Prefix().String()+" dev "+sc.vipInterface(), "  }",
+		"  virtual_ipaddress {", "    "+vip.Prefix().String()+" dev "+in.vipInterface(), "  }",
 		"  track_script {", "    haproxy", "    api", "  }", "}", "")
 	return strings.Join(lines, "\n"), nil
 }

@@ -79,19 +79,19 @@ func (c Inputs) kubeadmUsual(v model.Component) map[string]string {
 // schedulerConfigured reports whether the cluster file has a scheduler configuration.
 func (c Inputs) schedulerConfigured() bool { return len(c.Spec.KubeSchedulerConfiguration) > 0 }
 
-func kubeadmCluster(sc Inputs) kubeadm.ClusterConfiguration {
-	at, file := sc.Layout, sc.Spec
-	args := func(v model.Component) []kubeadm.Arg { return kubeadm.Args(sc.kubeadmExtra(v), sc.extra(v.String())) }
+func kubeadmCluster(in Inputs) kubeadm.ClusterConfiguration {
+	at, file := in.Layout, in.Spec
+	args := func(v model.Component) []kubeadm.Arg { return kubeadm.Args(in.kubeadmExtra(v), in.extra(v.String())) }
 	logs := path.Dir(at.APIServer.AuditLog)
 	sans := []string{"localhost", layout.Loopback}
 	if file.ControlPlaneEndpoint != "" {
 		sans = append(sans, hostPart(file.ControlPlaneEndpoint))
 	}
-	for _, n := range topology.ByName(sc.APIServers) {
+	for _, n := range topology.ByName(in.APIServers) {
 		sans = append(sans, n.Name, n.Address)
 	}
 	return kubeadm.Cluster(kubeadm.ClusterConfiguration{
-		ClusterName:                 sc.Cluster,
+		ClusterName:                 in.Cluster,
 		KubernetesVersion:           file.Kubernetes.Version,
 		ControlPlaneEndpoint:        file.ControlPlaneEndpoint,
 		ImageRepository:             file.ImageRepository,
@@ -101,31 +101,31 @@ func kubeadmCluster(sc Inputs) kubeadm.ClusterConfiguration {
 		CACertificateValidityPeriod: hours(file.PKI.CADays),
 		Networking: kubeadm.Networking{PodSubnet: file.Network.PodCIDR, ServiceSubnet: file.Network.ServiceCIDR,
 			DNSDomain: file.Network.DNSDomain},
-		Etcd: kubeadmEtcd(sc, args(model.Etcd)),
+		Etcd: kubeadmEtcd(in, args(model.Etcd)),
 		APIServer: kubeadm.APIServer{CertSANs: append(sans, file.SANs()...), Component: kubeadm.Component{ExtraArgs: args(model.APIServer),
-			ExtraEnvs: sc.kubeadmEnvs(model.APIServer),
+			ExtraEnvs: in.kubeadmEnvs(model.APIServer),
 			ExtraVolumes: append([]kubeadm.HostPathMount{
 				{Name: "audit-policy", HostPath: at.APIServer.AuditPolicy, MountPath: at.APIServer.AuditPolicy, ReadOnly: true,
 					PathType: corev1.HostPathFile},
 				{Name: "audit-log", HostPath: logs, MountPath: logs, PathType: corev1.HostPathDirectoryOrCreate},
-			}, sc.kubeadmVolumes(model.APIServer)...)}},
-		ControllerManager: kubeadm.Component{ExtraArgs: args(model.ControllerManager), ExtraEnvs: sc.kubeadmEnvs(model.ControllerManager),
-			ExtraVolumes: sc.kubeadmVolumes(model.ControllerManager)},
-		Scheduler: kubeadm.Component{ExtraArgs: args(model.Scheduler), ExtraEnvs: sc.kubeadmEnvs(model.Scheduler),
-			ExtraVolumes: sc.kubeadmVolumes(model.Scheduler)},
-		DNS: kubeadm.ImageMeta{ImageTag: tagOf(sc.ImageCoreDNS)},
+			}, in.kubeadmVolumes(model.APIServer)...)}},
+		ControllerManager: kubeadm.Component{ExtraArgs: args(model.ControllerManager), ExtraEnvs: in.kubeadmEnvs(model.ControllerManager),
+			ExtraVolumes: in.kubeadmVolumes(model.ControllerManager)},
+		Scheduler: kubeadm.Component{ExtraArgs: args(model.Scheduler), ExtraEnvs: in.kubeadmEnvs(model.Scheduler),
+			ExtraVolumes: in.kubeadmVolumes(model.Scheduler)},
+		DNS: kubeadm.ImageMeta{ImageTag: tagOf(in.ImageCoreDNS)},
 	})
 }
 
 // kubeadmEtcd returns the etcd section of the ClusterConfiguration. With external etcd, kubeadm runs no member.
-func kubeadmEtcd(sc Inputs, args []kubeadm.Arg) kubeadm.Etcd {
-	at := sc.Layout
-	if !sc.externalEtcd() {
-		return kubeadm.Etcd{Local: &kubeadm.LocalEtcd{ImageMeta: kubeadm.ImageMeta{ImageTag: tagOf(sc.ImageEtcd)}, DataDir: at.Etcd.Data,
-			ExtraArgs: args, ExtraEnvs: sc.kubeadmEnvs(model.Etcd)}}
+func kubeadmEtcd(in Inputs, args []kubeadm.Arg) kubeadm.Etcd {
+	at := in.Layout
+	if !in.externalEtcd() {
+		return kubeadm.Etcd{Local: &kubeadm.LocalEtcd{ImageMeta: kubeadm.ImageMeta{ImageTag: tagOf(in.ImageEtcd)}, DataDir: at.Etcd.Data,
+			ExtraArgs: args, ExtraEnvs: in.kubeadmEnvs(model.Etcd)}}
 	}
 	client := at.PKI.Leaf(pki.APIServerEtcdClient)
-	return kubeadm.Etcd{External: &kubeadm.ExternalEtcd{Endpoints: etcdEndpoints(sc), CAFile: at.PKI.EtcdCA.Cert, CertFile: client.Cert,
+	return kubeadm.Etcd{External: &kubeadm.ExternalEtcd{Endpoints: etcdEndpoints(in), CAFile: at.PKI.EtcdCA.Cert, CertFile: client.Cert,
 		KeyFile: client.Key}}
 }
 
@@ -133,8 +133,8 @@ func kubeadmEtcd(sc Inputs, args []kubeadm.Arg) kubeadm.Etcd {
 func (c Inputs) externalEtcd() bool { return c.Spec.Etcd.Topology == spec.TopologyExternal }
 
 // etcdEndpoints returns the members' client URLs, in the same order on all hosts.
-func etcdEndpoints(sc Inputs) []string {
-	return lists.Map(topology.ByName(sc.EtcdMembers), func(n topology.Node) string { return sc.Layout.Etcd.ClientURL(n.Address) })
+func etcdEndpoints(in Inputs) []string {
+	return lists.Map(topology.ByName(in.EtcdMembers), func(n topology.Node) string { return in.Layout.Etcd.ClientURL(n.Address) })
 }
 
 func hours(days int) string { return fmt.Sprintf("%dh0m0s", days*24) }
@@ -150,19 +150,19 @@ func tagOf(image string) string {
 
 // KubeadmShared returns the documents that kubeadm stores in the cluster: its own configuration and those of the kubelet and kube-proxy,
 // without host-specific settings.
-func KubeadmShared(sc Inputs) ([]byte, error) {
-	sc.Self, sc.CgroupV1, sc.ResolvConf = topology.Node{}, false, ""
-	sc.Patches = nil // they are applied on each host
-	return withNodeDocuments(sc, kubeadmCluster(sc))
+func KubeadmShared(in Inputs) ([]byte, error) {
+	in.Self, in.CgroupV1, in.ResolvConf = topology.Node{}, false, ""
+	in.Patches = nil // they are applied on each host
+	return withNodeDocuments(in, kubeadmCluster(in))
 }
 
 // withNodeDocuments returns a kubeadm configuration file with docs, followed by the kubelet and kube-proxy configurations.
-func withNodeDocuments(sc Inputs, docs ...any) ([]byte, error) {
-	kubelet, err := kubeletDocument(sc)
+func withNodeDocuments(in Inputs, docs ...any) ([]byte, error) {
+	kubelet, err := kubeletDocument(in)
 	if err != nil {
 		return nil, err
 	}
-	proxy, err := proxyDocument(sc)
+	proxy, err := proxyDocument(in)
 	if err != nil {
 		return nil, err
 	}
@@ -170,44 +170,44 @@ func withNodeDocuments(sc Inputs, docs ...any) ([]byte, error) {
 }
 
 // KubeadmProxy returns everything that determines kubeadm's kube-proxy add-on: its configuration, its image and the endpoint.
-func KubeadmProxy(sc Inputs) ([]byte, error) {
-	sc.Self = topology.Node{}
-	text, err := proxyDocument(sc)
-	return fmt.Appendf(text, "# %s through %s\n", sc.ImageKubeProxy, sc.Endpoint()), err
+func KubeadmProxy(in Inputs) ([]byte, error) {
+	in.Self = topology.Node{}
+	text, err := proxyDocument(in)
+	return fmt.Appendf(text, "# %s through %s\n", in.ImageKubeProxy, in.Endpoint()), err
 }
 
-// KubeadmConfig returns the configuration file for running a kubeadm phase on sc.Self. state and members are the initial cluster state
-// and members for an etcd without data. own is the ClusterConfiguration of an adopted cluster, or nil. If sc has patches, their directory
+// KubeadmConfig returns the configuration file for running a kubeadm phase on in.Self. state and members are the initial cluster state
+// and members for an etcd without data. own is the ClusterConfiguration of an adopted cluster, or nil. With patches, their directory
 // must exist on the host.
-func KubeadmConfig(sc Inputs, own []byte, state etcd.State, members []topology.Node) ([]byte, error) {
-	initial := etcd.InitialCluster(sc.Layout.Etcd, members)
+func KubeadmConfig(in Inputs, own []byte, state etcd.State, members []topology.Node) ([]byte, error) {
+	initial := etcd.InitialCluster(in.Layout.Etcd, members)
 	if own != nil {
-		return kubeadmOfOthers(sc, own, state, initial)
+		return adoptedKubeadmConfig(in, own, state, initial)
 	}
-	cluster := kubeadmCluster(sc)
+	cluster := kubeadmCluster(in)
 	if len(members) > 0 {
-		cluster.Etcd.Local.ExtraArgs = kubeadm.Args(sc.kubeadmExtra(model.Etcd), sc.extra(model.Etcd.String()),
+		cluster.Etcd.Local.ExtraArgs = kubeadm.Args(in.kubeadmExtra(model.Etcd), in.extra(model.Etcd.String()),
 			map[string]string{"initial-cluster": initial, "initial-cluster-state": string(state)})
 	}
-	init, err := kubeadmInit(sc)
+	init, err := kubeadmInit(in)
 	if err != nil {
 		return nil, err
 	}
-	return withNodeDocuments(sc, init, cluster)
+	return withNodeDocuments(in, init, cluster)
 }
 
-// kubeadmOfOthers is KubeadmConfig for an adopted cluster.
-func kubeadmOfOthers(sc Inputs, own []byte, state etcd.State, initial string) ([]byte, error) {
+// adoptedKubeadmConfig is KubeadmConfig for an adopted cluster.
+func adoptedKubeadmConfig(in Inputs, own []byte, state etcd.State, initial string) ([]byte, error) {
 	doc, err := kubeadm.Parse(own)
 	if err != nil {
 		return nil, err
 	}
-	doc.SetVersions(sc.Spec.Kubernetes.Version, tagOf(sc.ImageEtcd)) // the versions whose images the host has
-	if sc.Layout.Origins.Cloned(model.Etcd) {
-		doc.SetEtcdEndpoints(etcdEndpoints(sc))
+	doc.SetVersions(in.Spec.Kubernetes.Version, tagOf(in.ImageEtcd)) // the versions whose images the host has
+	if in.Layout.Origins.Cloned(model.Etcd) {
+		doc.SetEtcdEndpoints(etcdEndpoints(in))
 	}
 	for _, v := range MadeByKubeadm { // in a restore, the stored configuration may not have them yet
-		flags := sc.extra(v.String())
+		flags := in.extra(v.String())
 		for _, name := range slices.Sorted(maps.Keys(flags)) {
 			if err := doc.SetFlag(v.String(), name, service.Each(flags[name])...); err != nil {
 				return nil, err
@@ -225,33 +225,33 @@ func kubeadmOfOthers(sc Inputs, own []byte, state etcd.State, initial string) ([
 	if err != nil {
 		return nil, err
 	}
-	init, err := kubeadmInit(sc)
+	init, err := kubeadmInit(in)
 	if err != nil {
 		return nil, err
 	}
-	return kubeadm.Write(init.For(sc.Spec.Kubernetes.Version), text)
+	return kubeadm.Write(init.For(in.Spec.Kubernetes.Version), text)
 }
 
 // kubeadmInit returns the host-specific part of the configuration.
-func kubeadmInit(sc Inputs) (kubeadm.InitConfiguration, error) {
-	port, err := strconv.ParseInt(sc.Layout.APIServer.Port, 10, 32)
+func kubeadmInit(in Inputs) (kubeadm.InitConfiguration, error) {
+	port, err := strconv.ParseInt(in.Layout.APIServer.Port, 10, 32)
 	if err != nil {
 		return kubeadm.InitConfiguration{}, fmt.Errorf("port of the API server: %w", err)
 	}
 	taints := []corev1.Taint{}
-	if sc.tainted() {
+	if in.tainted() {
 		taints = append(taints, controlPlaneTaint)
 	}
 	var patches *kubeadm.Patches
-	if len(sc.Patches) > 0 {
-		patches = &kubeadm.Patches{Directory: sc.Layout.Kubelet.Patches}
+	if len(in.Patches) > 0 {
+		patches = &kubeadm.Patches{Directory: in.Layout.Kubelet.Patches}
 	}
 	return kubeadm.Init(kubeadm.InitConfiguration{
 		Patches: patches,
 		// The bootstrap-token phase needs a token. This one is never printed or used.
 		BootstrapTokens:  []kubeadm.BootstrapToken{{TTL: "1m0s", Description: "made by kubeadm for quorate, used by nobody"}},
-		LocalAPIEndpoint: kubeadm.APIEndpoint{AdvertiseAddress: sc.Self.Address, BindPort: int32(port)},
-		NodeRegistration: kubeadm.NodeRegistration{Name: sc.Self.Name, CRISocket: "unix://" + sc.Layout.Containerd.Socket, Taints: taints},
+		LocalAPIEndpoint: kubeadm.APIEndpoint{AdvertiseAddress: in.Self.Address, BindPort: int32(port)},
+		NodeRegistration: kubeadm.NodeRegistration{Name: in.Self.Name, CRISocket: "unix://" + in.Layout.Containerd.Socket, Taints: taints},
 	}), nil
 }
 

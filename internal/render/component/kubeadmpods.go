@@ -38,30 +38,30 @@ var kubeadmOwn = map[model.Component][]string{
 func SetByKubeadm(v model.Component, flag string) bool { return slices.Contains(kubeadmOwn[v], flag) }
 
 // kubeadmWants returns the flags that depend on the cluster file, as kubeadm writes them.
-func kubeadmWants(sc Inputs, v model.Component) map[string]string {
-	at, self, loopback := sc.Layout, sc.Self.Address, strings.Trim(sc.Layout.Etcd.Local, "[]")
+func kubeadmWants(in Inputs, v model.Component) map[string]string {
+	at, self, loopback := in.Layout, in.Self.Address, strings.Trim(in.Layout.Etcd.Local, "[]")
 	own := map[model.Component]map[string]string{
 		model.Etcd: {
-			"name": sc.Self.Name, "data-dir": at.Etcd.Data,
+			"name": in.Self.Name, "data-dir": at.Etcd.Data,
 			"listen-client-urls":    at.Etcd.ClientURL(loopback) + "," + at.Etcd.ClientURL(self),
 			"advertise-client-urls": at.Etcd.ClientURL(self), "listen-peer-urls": at.Etcd.PeerURL(self),
 			"initial-advertise-peer-urls": at.Etcd.PeerURL(self),
 			"listen-metrics-urls":         "http://" + net.JoinHostPort(loopback, at.Etcd.MetricsPort),
 		},
 		model.APIServer: {
-			"advertise-address": self, "secure-port": at.APIServer.Port, "service-cluster-ip-range": sc.Spec.Network.ServiceCIDR,
-			"service-account-issuer": sc.Issuer(), "etcd-servers": at.Etcd.ClientURL(loopback),
+			"advertise-address": self, "secure-port": at.APIServer.Port, "service-cluster-ip-range": in.Spec.Network.ServiceCIDR,
+			"service-account-issuer": in.Issuer(), "etcd-servers": at.Etcd.ClientURL(loopback),
 		},
 		model.ControllerManager: {
-			"cluster-name": sc.Cluster, "cluster-cidr": sc.Spec.Network.PodCIDR, "service-cluster-ip-range": sc.Spec.Network.ServiceCIDR,
+			"cluster-name": in.Cluster, "cluster-cidr": in.Spec.Network.PodCIDR, "service-cluster-ip-range": in.Spec.Network.ServiceCIDR,
 		},
 		model.Scheduler: {},
 	}[v]
-	if v == model.APIServer && sc.externalEtcd() {
-		own["etcd-servers"] = strings.Join(etcdEndpoints(sc), ",")
+	if v == model.APIServer && in.externalEtcd() {
+		own["etcd-servers"] = strings.Join(etcdEndpoints(in), ",")
 	}
-	maps.Copy(own, sc.kubeadmExtra(v))
-	maps.Copy(own, sc.extra(v.String()))
+	maps.Copy(own, in.kubeadmExtra(v))
+	maps.Copy(own, in.extra(v.String()))
 	if v == model.Etcd {
 		delete(own, "initial-cluster-token") // only a member without data reads it
 	}
@@ -70,56 +70,56 @@ func kubeadmWants(sc Inputs, v model.Component) map[string]string {
 
 // made returns the service of a component whose manifest kubeadm generates. reads lists the kubeconfig that contains its certificate, if
 // any.
-func made(sc Inputs, v model.Component, image string, phase []string, reads, certs []string,
+func made(in Inputs, v model.Component, image string, phase []string, reads, certs []string,
 	files ...service.File) (service.Service, error) {
 	var s service.Service
 	m := service.Made{Image: image, Reads: reads, Phase: phase}
-	if sc.Layout.Origins.AdoptedKubeadm() { // only the flags in the cluster file are managed
-		m.Flags = sc.extra(v.String())
-		s = service.MadeService(sc.Layout.Unit(v), service.AdoptedPods{StaticPods: service.Pods(sc.Layout)}, m, certs)
+	if in.Layout.Origins.AdoptedKubeadm() { // only the flags in the cluster file are managed
+		m.Flags = in.extra(v.String())
+		s = service.MadeService(in.Layout.Unit(v), service.AdoptedPods{StaticPods: service.Pods(in.Layout)}, m, certs)
 	} else {
-		patches, err := sc.patchFiles(v)
+		patches, err := in.patchFiles(v)
 		if err != nil {
 			return s, fmt.Errorf("write the patches of %s: %w", v, err)
 		}
-		m.Flags, m.Others = kubeadmWants(sc, v), kubeadmOwn[v]
-		s = service.MadeService(sc.Layout.Unit(v), service.Pods(sc.Layout), sc.customised(v, m), certs, append(files, patches...)...)
+		m.Flags, m.Others = kubeadmWants(in, v), kubeadmOwn[v]
+		s = service.MadeService(in.Layout.Unit(v), service.Pods(in.Layout), in.customised(v, m), certs, append(files, patches...)...)
 	}
 	s.Once = reads
 	return s, nil
 }
 
-func etcdMade(sc Inputs) (service.Service, error) {
-	return made(sc, model.Etcd, sc.ImageEtcd, []string{"etcd", "local"}, nil, []string{pki.EtcdServer, pki.EtcdPeer})
+func etcdMade(in Inputs) (service.Service, error) {
+	return made(in, model.Etcd, in.ImageEtcd, []string{"etcd", "local"}, nil, []string{pki.EtcdServer, pki.EtcdPeer})
 }
 
 // apiServerMade renders the API server as a static pod, whose only configuration file is the audit policy. It has no authentication
 // configuration, because a manual kubeadm join reads cluster-info anonymously.
-func apiServerMade(sc Inputs) (service.Service, error) {
-	files, err := apiServerFiles(sc)
+func apiServerMade(in Inputs) (service.Service, error) {
+	files, err := apiServerFiles(in)
 	if err != nil {
 		return service.Service{}, err
 	}
-	return made(sc, model.APIServer, sc.ImageAPIServer, []string{"control-plane", "apiserver"}, nil, apiServerCerts, files[:1]...)
+	return made(in, model.APIServer, in.ImageAPIServer, []string{"control-plane", "apiserver"}, nil, apiServerCerts, files[:1]...)
 }
 
-func controllerManagerMade(sc Inputs) (service.Service, error) {
-	return made(sc, model.ControllerManager, sc.ImageControllerManager, []string{"control-plane", "controller-manager"},
-		[]string{sc.Layout.PKI.ConfFile(pki.ControllerManagerConf)}, []string{pki.ControllerManagerConf})
+func controllerManagerMade(in Inputs) (service.Service, error) {
+	return made(in, model.ControllerManager, in.ImageControllerManager, []string{"control-plane", "controller-manager"},
+		[]string{in.Layout.PKI.ConfFile(pki.ControllerManagerConf)}, []string{pki.ControllerManagerConf})
 }
 
 // schedulerMade renders the scheduler as a static pod. It has a configuration file only if the cluster file specifies one.
-func schedulerMade(sc Inputs) (service.Service, error) {
+func schedulerMade(in Inputs) (service.Service, error) {
 	var files []service.File
-	if sc.schedulerConfigured() {
-		config, err := schedulerConfig(sc)
+	if in.schedulerConfigured() {
+		config, err := schedulerConfig(in)
 		if err != nil {
 			return service.Service{}, err
 		}
 		files = append(files, config)
 	}
-	return made(sc, model.Scheduler, sc.ImageScheduler, []string{"control-plane", "scheduler"},
-		[]string{sc.Layout.PKI.ConfFile(pki.SchedulerConf)}, []string{pki.SchedulerConf}, files...)
+	return made(in, model.Scheduler, in.ImageScheduler, []string{"control-plane", "scheduler"},
+		[]string{in.Layout.PKI.ConfFile(pki.SchedulerConf)}, []string{pki.SchedulerConf}, files...)
 }
 
 // ManifestPath returns the path at which kubeadm writes a component's manifest.

@@ -21,13 +21,13 @@ import (
 
 // Kubelet renders the kubelet of every node. Its first client certificate comes from KubeletClientFiles, and it rotates that by itself.
 // quorate issues its serving certificate with the cluster CA.
-func Kubelet(sc Inputs) (service.Service, error) {
-	at := sc.Layout
-	config, err := kubeletDocument(sc)
+func Kubelet(in Inputs) (service.Service, error) {
+	at := in.Layout
+	config, err := kubeletDocument(in)
 	if err != nil {
 		return service.Service{}, err
 	}
-	conf, err := sc.kubeletKubeconfig()
+	conf, err := in.kubeletKubeconfig()
 	if err != nil {
 		return service.Service{}, err
 	}
@@ -38,7 +38,7 @@ func Kubelet(sc Inputs) (service.Service, error) {
 		"kubeconfig":           at.Kubelet.Kubeconfig,
 	}
 	after := []string{at.Service(model.Containerd)}
-	if sc.bridged() {
+	if in.bridged() {
 		after = append(after, at.Service(model.PodNetwork))
 	}
 	lines := []string{
@@ -47,22 +47,22 @@ func Kubelet(sc Inputs) (service.Service, error) {
 		"MemoryAccounting=yes",
 		service.StateDirectory(at.Kubelet.Root),
 	}
-	bounds, serving, once := confineKubelet(sc)
-	exec, moreFiles, moreLines, err := kubeletCommand(sc, flags, serving)
+	bounds, serving, once := confineKubelet(in)
+	exec, moreFiles, moreLines, err := kubeletCommand(in, flags, serving)
 	if err != nil {
 		return service.Service{}, err
 	}
 	files, lines = append(files, moreFiles...), slices.Concat(lines, bounds, moreLines)
-	if sc.Pods[model.Etcd] { // it starts etcd
+	if in.Pods[model.Etcd] { // it starts etcd
 		lines = append(lines, "ExecStartPre=+-/bin/sh -c '"+etcd.RaiseFence(at.Own.Fence)+"'")
 	}
 	svc := service.UnitService(at.Unit(model.Kubelet), service.Unit{
-		Cluster:     sc.Cluster,
+		Cluster:     in.Cluster,
 		Description: "Kubernetes kubelet",
 		Docs:        "https://kubernetes.io/docs/reference/command-line-tools-reference/kubelet/",
 		After:       after,
 		Exec:        exec,
-		Service:     slices.Concat(lines, pings, sc.environment("kubelet")),
+		Service:     slices.Concat(lines, pings, in.environment("kubelet")),
 	}, []string{pki.KubeletServer}, files...)
 	svc.Once = once
 	return svc, nil
@@ -70,26 +70,26 @@ func Kubelet(sc Inputs) (service.Service, error) {
 
 // confineKubelet returns the lines that limit a kubelet's unit, the flags for its serving certificate, and the files that it reads only
 // at startup.
-func confineKubelet(sc Inputs) (lines, serving, once []string) {
-	if sc.Layout.Origins.AdoptedKubeadm() { // its kubelets may need more for volumes, and self-sign their certificates
+func confineKubelet(in Inputs) (lines, serving, once []string) {
+	if in.Layout.Origins.AdoptedKubeadm() { // its kubelets may need more for volumes, and self-sign their certificates
 		return nil, nil, nil
 	}
-	pair := sc.Layout.PKI.Leaf(pki.KubeletServer)
-	if !KubeletRereads(sc.Spec.Kubernetes.Version) {
+	pair := in.Layout.PKI.Leaf(pki.KubeletServer)
+	if !KubeletRereads(in.Spec.Kubernetes.Version) {
 		once = []string{pair.Cert}
 	}
 	return kubeletBounds, []string{"--tls-cert-file=" + pair.Cert, "--tls-private-key-file=" + pair.Key}, once
 }
 
 // kubeletCommand returns a kubelet's command line, and the additional files and lines of its unit that go with it.
-func kubeletCommand(sc Inputs, flags map[string]string, serving []string) (string, []service.File, []string, error) {
-	if !sc.Layout.Origins.Kubeadm() {
-		flags["hostname-override"], flags["node-ip"] = sc.Self.Name, sc.Self.Addresses()
-		return service.CommandLine(sc.Layout.Binary("kubelet"), flags, sc.extra("kubelet")), nil, nil, nil
+func kubeletCommand(in Inputs, flags map[string]string, serving []string) (string, []service.File, []string, error) {
+	if !in.Layout.Origins.Kubeadm() {
+		flags["hostname-override"], flags["node-ip"] = in.Self.Name, in.Self.Addresses()
+		return service.CommandLine(in.Layout.Binary("kubelet"), flags, in.extra("kubelet")), nil, nil, nil
 	}
-	files, err := kubeadmKubeletFiles(sc, serving)
-	exec := service.CommandLine(sc.Layout.Binary("kubelet"), flags, nil) + " \\\n  $" + kubeadmFlags
-	return exec, files, kubeadmKubeletLines(sc.Layout.Kubelet), err
+	files, err := kubeadmKubeletFiles(in, serving)
+	exec := service.CommandLine(in.Layout.Binary("kubelet"), flags, nil) + " \\\n  $" + kubeadmFlags
+	return exec, files, kubeadmKubeletLines(in.Layout.Kubelet), err
 }
 
 // kubeadmKubeletLines returns the unit file lines that let kubeadm configure the kubelet.
@@ -110,22 +110,22 @@ func KubeletRereads(version string) bool { return semver.Compare(version, "v1.36
 
 // kubeletDocument returns a kubelet's configuration. In the kubeadm flavour, host-specific settings go into flags wherever possible, so
 // that kubeadm can give all nodes the same document.
-func kubeletDocument(sc Inputs) ([]byte, error) {
-	base, err := kubeletConfiguration(sc)
+func kubeletDocument(in Inputs) ([]byte, error) {
+	base, err := kubeletConfiguration(in)
 	if err != nil {
 		return nil, err
 	}
-	user := sc.Spec.KubeletConfiguration
-	if own := sc.hostKubelet().ResolvConf; own != "" {
+	user := in.Spec.KubeletConfiguration
+	if own := in.hostKubelet().ResolvConf; own != "" {
 		user = map[string]any{}
-		maps.Copy(user, sc.Spec.KubeletConfiguration)
+		maps.Copy(user, in.Spec.KubeletConfiguration)
 		user["resolvConf"] = own
 	}
 	text, err := renderWith(base, "spec.kubeletConfiguration", user)
 	if err != nil {
 		return nil, err
 	}
-	return sc.patchKubelet(text)
+	return in.patchKubelet(text)
 }
 
 // kubeadmFlags is the environment variable in which kubeadm passes flags to the kubelet.
@@ -133,17 +133,17 @@ const kubeadmFlags = "KUBELET_KUBEADM_ARGS"
 
 // kubeadmKubeletFiles returns the two files that kubeadm writes next to a kubelet's configuration: the host's flags, and the instance
 // configuration.
-func kubeadmKubeletFiles(sc Inputs, serving []string) ([]service.File, error) {
-	at := sc.Layout.Kubelet
-	flags := []string{"--hostname-override=" + sc.Self.Name, "--node-ip=" + sc.Self.Addresses()}
-	if sc.tainted() {
+func kubeadmKubeletFiles(in Inputs, serving []string) ([]service.File, error) {
+	at := in.Layout.Kubelet
+	flags := []string{"--hostname-override=" + in.Self.Name, "--node-ip=" + in.Self.Addresses()}
+	if in.tainted() {
 		flags = append(flags, "--register-with-taints="+controlPlaneTaint.ToString())
 	}
 	if at.Data != "" {
 		flags = append(flags, "--root-dir="+at.Data)
 	}
 	flags = append(flags, serving...)
-	extra := sc.extra("kubelet")
+	extra := in.extra("kubelet")
 	for _, name := range slices.Sorted(maps.Keys(extra)) {
 		for _, value := range service.Each(extra[name]) {
 			if strings.ContainsAny(value, " \t\"'\\$") {
@@ -155,7 +155,7 @@ func kubeadmKubeletFiles(sc Inputs, serving []string) ([]service.File, error) {
 	}
 	instance, err := Render(kubelet.KubeletConfiguration{
 		TypeMeta:                 metav1.TypeMeta{APIVersion: kubelet.SchemeGroupVersion.String(), Kind: "KubeletConfiguration"},
-		ContainerRuntimeEndpoint: "unix://" + sc.Layout.Containerd.Socket,
+		ContainerRuntimeEndpoint: "unix://" + in.Layout.Containerd.Socket,
 	})
 	if err != nil {
 		return nil, err
@@ -167,8 +167,8 @@ func kubeadmKubeletFiles(sc Inputs, serving []string) ([]service.File, error) {
 	}, nil
 }
 
-func kubeletConfiguration(sc Inputs) (kubelet.KubeletConfiguration, error) {
-	dns, err := sc.Spec.Network.DNSIP()
+func kubeletConfiguration(in Inputs) (kubelet.KubeletConfiguration, error) {
+	dns, err := in.Spec.Network.DNSIP()
 	if err != nil {
 		return kubelet.KubeletConfiguration{}, err
 	}
@@ -177,14 +177,14 @@ func kubeletConfiguration(sc Inputs) (kubelet.KubeletConfiguration, error) {
 		Authentication: kubelet.KubeletAuthentication{
 			Anonymous: kubelet.KubeletAnonymousAuthentication{Enabled: new(false)},
 			Webhook:   kubelet.KubeletWebhookAuthentication{Enabled: new(true)},
-			X509:      kubelet.KubeletX509Authentication{ClientCAFile: sc.Layout.PKI.CA.Cert},
+			X509:      kubelet.KubeletX509Authentication{ClientCAFile: in.Layout.PKI.CA.Cert},
 		},
 		Authorization:            kubelet.KubeletAuthorization{Mode: kubelet.KubeletAuthorizationModeWebhook},
 		RotateCertificates:       true,
 		TLSMinVersion:            "VersionTLS12",
 		ClusterDNS:               []string{dns},
-		ClusterDomain:            sc.Spec.Network.DNSDomain,
-		ContainerRuntimeEndpoint: "unix://" + sc.Layout.Containerd.Socket,
+		ClusterDomain:            in.Spec.Network.DNSDomain,
+		ContainerRuntimeEndpoint: "unix://" + in.Layout.Containerd.Socket,
 		CgroupDriver:             "systemd",
 		// This is the default. It is explicit because failure detection depends on it: kube-controller-manager waits 50 s
 		// (node-monitor-grace-period).
@@ -192,33 +192,33 @@ func kubeletConfiguration(sc Inputs) (kubelet.KubeletConfiguration, error) {
 		SerializeImagePulls:      new(false),
 		MaxParallelImagePulls:    new(int32(3)),
 	}
-	if sc.Layout.Origins.Kubeadm() {
-		c.StaticPodPath = sc.Layout.Kubelet.Manifests
+	if in.Layout.Origins.Kubeadm() {
+		c.StaticPodPath = in.Layout.Kubelet.Manifests
 	} else {
-		configureWithoutKubeadm(sc, &c)
+		configureWithoutKubeadm(in, &c)
 	}
-	if sc.Spec.KubeletConfiguration["serializeImagePulls"] == true { // the kubelet rejects that with a limit above 1
+	if in.Spec.KubeletConfiguration["serializeImagePulls"] == true { // the kubelet rejects that with a limit above 1
 		c.MaxParallelImagePulls = nil
 	}
-	if sc.Spec.Hardened() {
+	if in.Spec.Hardened() {
 		c.TLSCipherSuites = strongCiphers
 	}
-	if sc.CgroupV1 {
+	if in.CgroupV1 {
 		c.FailCgroupV1 = new(false)
 	}
-	if sc.ResolvConf != "" {
-		c.ResolverConfig = new(sc.ResolvConf)
+	if in.ResolvConf != "" {
+		c.ResolverConfig = new(in.ResolvConf)
 	}
 	return c, nil
 }
 
 // configureWithoutKubeadm adds the settings that a kubeadm cluster leaves to flags, or at their defaults.
-func configureWithoutKubeadm(sc Inputs, c *kubelet.KubeletConfiguration) {
+func configureWithoutKubeadm(in Inputs, c *kubelet.KubeletConfiguration) {
 	c.PodPidsLimit = new(int64(4096)) // confines a fork bomb to its pod
 	c.SeccompDefault = new(true)      // the runtime's profile, unless a pod specifies one
-	serving := sc.Layout.PKI.Leaf(pki.KubeletServer)
+	serving := in.Layout.PKI.Leaf(pki.KubeletServer)
 	c.TLSCertFile, c.TLSPrivateKeyFile = serving.Cert, serving.Key
-	if sc.tainted() {
+	if in.tainted() {
 		c.RegisterWithTaints = []corev1.Taint{controlPlaneTaint}
 	}
 }

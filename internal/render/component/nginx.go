@@ -28,18 +28,18 @@ import (
 //
 // On loopback, the health port serves /healthz, /status (stub_status) and /quorate, the stamp of the active configuration
 // (service.Service.Stamp). The distribution's nginx.service is left alone.
-func Nginx(sc Inputs) (service.Service, error) {
-	config, err := nginxConfig(sc)
+func Nginx(in Inputs) (service.Service, error) {
+	config, err := nginxConfig(in)
 	if err != nil {
 		return service.Service{}, err
 	}
-	port, err := doorPort(sc)
+	port, err := listenPort(in)
 	if err != nil {
 		return service.Service{}, err
 	}
-	at := sc.Layout.Nginx
+	at := in.Layout.Nginx
 	nginx := at.Binary + " -p " + at.Run + "/ -c " + at.Config
-	text := balancerUnit(sc, "Front door to the Kubernetes API servers (nginx)", []string{
+	text := balancerUnit(in, "Front door to the Kubernetes API servers (nginx)", []string{
 		"Documentation=https://nginx.org/en/docs/stream/ngx_stream_core_module.html",
 	}, slices.Concat([]string{
 		"ExecStartPre=" + nginx + " -t -q",
@@ -52,75 +52,75 @@ func Nginx(sc Inputs) (service.Service, error) {
 		"TimeoutStopSec=5s",
 		"LimitNOFILE=131072",
 		service.RuntimeDirectory(at.Run),
-	}, binds(sc.listens(port)), sandbox))
-	s := service.Service{Name: sc.Layout.Unit(model.Nginx), Unit: text, Reload: true,
+	}, binds(in.listens(port)), sandbox))
+	s := service.Service{Name: in.Layout.Unit(model.Nginx), Unit: text, Reload: true,
 		Files: []service.File{{File: host.File{Path: at.Config, Content: []byte(config)}}}}
 	// nginx -t creates the PID file and directories under its prefix. They belong to root, so they must not be where the service needs
 	// its own.
 	s.Verify = [][]string{s.VerifyUnit(), {"mkdir", "-p", "{}" + at.Run},
 		{at.Binary, "-t", "-q", "-p", "{}" + at.Run + "/", "-c", "{}" + at.Config}}
-	return private(s, sc.Layout, model.Nginx), nil
+	return private(s, in.Layout, model.Nginx), nil
 }
 
-func nginxConfig(sc Inputs) (string, error) {
-	port, err := doorPort(sc)
+func nginxConfig(in Inputs) (string, error) {
+	port, err := listenPort(in)
 	if err != nil {
 		return "", err
 	}
 	var servers, listeners []string
-	for _, n := range topology.ByName(sc.APIServers) {
+	for _, n := range topology.ByName(in.APIServers) {
 		servers = append(servers, fmt.Sprintf("    server %s max_fails=2 fail_timeout=5s; # %s",
-			net.JoinHostPort(n.Address, sc.Layout.APIServer.Port), n.Name))
+			net.JoinHostPort(n.Address, in.Layout.APIServer.Port), n.Name))
 	}
-	for _, p := range sc.listens(port) {
-		for _, a := range doorAddresses(sc) {
+	for _, p := range in.listens(port) {
+		for _, a := range listenAddresses(in) {
 			listeners = append(listeners, fmt.Sprintf("    listen %s reuseport so_keepalive=30s:10s:3;", net.JoinHostPort(a, p)))
 		}
 	}
-	at := sc.Layout.Nginx
-	return fmt.Sprintf(nginxTemplate, LoadStream(sc), strings.Join(servers, "\n"), strings.Join(listeners, "\n"),
+	at := in.Layout.Nginx
+	return fmt.Sprintf(nginxTemplate, LoadStream(in), strings.Join(servers, "\n"), strings.Join(listeners, "\n"),
 		net.JoinHostPort(layout.Loopback, at.HealthPort)), nil
 }
 
-func doorPort(sc Inputs) (string, error) {
-	if sc.Local() {
-		return sc.Layout.APIServer.Port, nil
+func listenPort(in Inputs) (string, error) {
+	if in.Local() {
+		return in.Layout.APIServer.Port, nil
 	}
-	_, port, err := net.SplitHostPort(sc.Spec.ControlPlaneEndpoint)
+	_, port, err := net.SplitHostPort(in.Spec.ControlPlaneEndpoint)
 	if err != nil {
 		return "", fmt.Errorf("node-local load balancer on %s: spec.controlPlaneEndpoint %q: %w; write it like api.prod.internal:8443",
-			sc.Self.Name,
-			sc.Spec.ControlPlaneEndpoint, err)
+			in.Self.Name,
+			in.Spec.ControlPlaneEndpoint, err)
 	}
-	if port == sc.Layout.APIServer.Port && sc.Self.ControlPlane {
+	if port == in.Layout.APIServer.Port && in.Self.ControlPlane {
 		return "", fmt.Errorf("node-local load balancer on %s: port %s is used by the API server; "+
 			"use another port in spec.controlPlaneEndpoint, such as 8443",
-			sc.Self.Name, port)
+			in.Self.Name, port)
 	}
-	if len(sc.APIServers) == 0 {
-		return "", fmt.Errorf("node-local load balancer on %s: no API server to route to; bring one up first", sc.Self.Name)
+	if len(in.APIServers) == 0 {
+		return "", fmt.Errorf("node-local load balancer on %s: no API server to route to; bring one up first", in.Self.Name)
 	}
 	return port, nil
 }
 
-// doorAddresses returns the addresses on which the host's load balancer listens.
-func doorAddresses(sc Inputs) []string {
+// listenAddresses returns the addresses on which the host's load balancer listens.
+func listenAddresses(in Inputs) []string {
 	at := []string{layout.Loopback}
-	if sc.Self.ControlPlane || sc.Self.LoadBalancer {
-		at = append(at, sc.Self.Address)
+	if in.Self.ControlPlane || in.Self.LoadBalancer {
+		at = append(at, in.Self.Address)
 	}
-	if sc.Holds() {
-		at = append(at, sc.Spec.VIPAddress())
+	if in.Holds() {
+		at = append(at, in.Spec.VIPAddress())
 	}
 	return at
 }
 
 // LoadStream returns the line with which the distribution's nginx loads its stream module.
-func LoadStream(sc Inputs) string {
-	module := sc.StreamModule
+func LoadStream(in Inputs) string {
+	module := in.StreamModule
 	switch module {
 	case "":
-		module = sc.Layout.Nginx.Stream
+		module = in.Layout.Nginx.Stream
 	case "builtin":
 		return "# the stream module is built in"
 	}

@@ -53,9 +53,9 @@ func TestFrontDoorRefusals(t *testing.T) {
 	port.Spec.ControlPlaneEndpoint = "api.prod.internal:6443"
 	none.APIServers = nil
 	bad.Spec.ControlPlaneEndpoint = "api.prod.internal"
-	for _, sc := range []component.Inputs{port, none, bad} {
-		if _, err := component.Nginx(sc); err == nil || !strings.Contains(err.Error(), sc.Self.Name) {
-			t.Errorf("%q with %d API servers: error %v", sc.Spec.ControlPlaneEndpoint, len(sc.APIServers), err)
+	for _, in := range []component.Inputs{port, none, bad} {
+		if _, err := component.Nginx(in); err == nil || !strings.Contains(err.Error(), in.Self.Name) {
+			t.Errorf("%q with %d API servers: error %v", in.Spec.ControlPlaneEndpoint, len(in.APIServers), err)
 		}
 	}
 	port.Self = port.Nodes[3] // a worker has no API server of its own
@@ -131,11 +131,11 @@ func TestHosts(t *testing.T) {
 
 // Each kind of load balancer serves former endpoints in addition to the current one, except those with the API servers' port.
 func TestFormerEndpoints(t *testing.T) {
-	sc := componenttest.Prod("cp1")
-	sc.Spec.FormerEndpoints = []string{"k8s.example.com:6443", "old.prod.internal:9443", "older.prod.internal:8443"}
-	nginx := mustRender(t, component.Nginx, sc)
-	sc.Spec.LoadBalancer.Kind, sc.EtcdCluster = spec.BuiltinBalancer, "cdf818194e3a8c32"
-	own := mustRender(t, component.Balancer, sc)
+	in := componenttest.Prod("cp1")
+	in.Spec.FormerEndpoints = []string{"k8s.example.com:6443", "old.prod.internal:9443", "older.prod.internal:8443"}
+	nginx := mustRender(t, component.Nginx, in)
+	in.Spec.LoadBalancer.Kind, in.EtcdCluster = spec.BuiltinBalancer, "cdf818194e3a8c32"
+	own := mustRender(t, component.Balancer, in)
 	for _, s := range []service.Service{nginx, own} {
 		text := regexp.MustCompile(`witness: .*`).ReplaceAllString(string(s.Files[0].Content), "")
 		for _, at := range []string{"127.0.0.1:8443", "10.0.0.11:8443", "127.0.0.1:9443", "10.0.0.11:9443"} {
@@ -144,7 +144,7 @@ func TestFormerEndpoints(t *testing.T) {
 			}
 		}
 	}
-	hosts := topology.HostsBlock(sc.Spec.ControlPlaneEndpoint, layout.Loopback, nil, sc.Former()...)
+	hosts := topology.HostsBlock(in.Spec.ControlPlaneEndpoint, layout.Loopback, nil, in.Former()...)
 	for name, to := range map[string]string{"api.prod.internal": layout.Loopback, "old.prod.internal": layout.Loopback,
 		"older.prod.internal": layout.Loopback, "k8s.example.com": ""} {
 		if got := topology.Resolve(hosts, name); got != to {

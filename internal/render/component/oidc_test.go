@@ -11,11 +11,11 @@ import (
 // The API server requires a prefix next to a claim, even an empty one.
 func TestOIDCUsernamePrefix(t *testing.T) {
 	for _, c := range [][3]string{{"sub", "", "https://id.test#"}, {"email", "", `""`}, {"sub", "-", `""`}, {"email", "0", `"0"`}} {
-		sc := Inputs{EtcdMembers: []topology.Node{{Name: "cp1"}}}
-		sc.Layout.APIServer.Authentication = "/authentication.yaml"
-		sc.Spec.Components = map[string]spec.Component{"kube-apiserver": {ExtraArgs: map[string]spec.Values{
+		in := Inputs{EtcdMembers: []topology.Node{{Name: "cp1"}}}
+		in.Layout.APIServer.Authentication = "/authentication.yaml"
+		in.Spec.Components = map[string]spec.Component{"kube-apiserver": {ExtraArgs: map[string]spec.Values{
 			"oidc-issuer-url": {"https://id.test"}, "oidc-client-id": {"k8s"}, "oidc-username-claim": {c[0]}, "oidc-username-prefix": {c[1]}}}}
-		files, err := apiServerFiles(sc)
+		files, err := apiServerFiles(in)
 		if err != nil {
 			t.Fatal(err)
 		}

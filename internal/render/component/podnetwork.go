@@ -25,33 +25,33 @@ const routeProtocol = "117"
 //
 // A change of peers takes only a reload, which keeps the remaining routes. Routes are applied at boot, and restored if they are deleted
 // (routesWatch). Stopping the service removes nothing; see PodNetworkLeftovers.
-func PodNetwork(sc Inputs) (service.Service, error) {
-	self, err := netip.ParsePrefix(sc.Self.PodCIDR)
+func PodNetwork(in Inputs) (service.Service, error) {
+	self, err := netip.ParsePrefix(in.Self.PodCIDR)
 	if err != nil {
 		return service.Service{}, fmt.Errorf("pod network of %s: %q is not a CIDR; assign the node a pod CIDR from spec.network.podCIDR first",
-			sc.Self.Name, sc.Self.PodCIDR)
+			in.Self.Name, in.Self.PodCIDR)
 	}
-	shares := sharesOf(sc.Self)
-	conflist, err := bridgeConflist(shares)
+	cidrs := podCIDRsOf(in.Self)
+	conflist, err := bridgeConflist(cidrs)
 	if err != nil {
 		return service.Service{}, err
 	}
-	routes, err := routeBatch(sc)
+	routes, err := routeBatch(in)
 	if err != nil {
 		return service.Service{}, err
 	}
-	at := sc.Layout.PodNetwork
-	family, far := byFamily(self.Addr(), "-4", "-6"), sc.Tunnelled()
-	if len(shares) > 1 {
+	at := in.Layout.PodNetwork
+	family, far := byFamily(self.Addr(), "-4", "-6"), in.Tunnelled()
+	if len(cidrs) > 1 {
 		family = ""
 	}
-	links := append(gatewayCommands(sc), tunnelCommands(sc, far)...)
-	s := service.Service{Name: sc.Layout.Unit(model.PodNetwork), Unit: routesUnit(sc, family, links), Reload: true,
+	links := append(gatewayCommands(in), tunnelCommands(in, far)...)
+	s := service.Service{Name: in.Layout.Unit(model.PodNetwork), Unit: routesUnit(in, family, links), Reload: true,
 		Files: []service.File{
 			{File: host.File{Path: at.Conflist, Content: conflist, Mode: 0o600}},
-			{File: host.File{Path: at.Masquerade, Content: []byte(masquerade(sc, shares) + tunnelFilter(sc, far))}},
+			{File: host.File{Path: at.Masquerade, Content: []byte(masquerade(in, cidrs) + tunnelFilter(in, far))}},
 			{File: host.File{Path: at.Routes, Content: []byte(routes)}},
-			{File: host.File{Path: at.Watch, Content: []byte(routesWatch(sc, family))}},
+			{File: host.File{Path: at.Watch, Content: []byte(routesWatch(in, family))}},
 		}}
 	if len(far) > 0 {
 		s.Files = append(s.Files, service.File{File: host.File{Path: at.Tunnels, Content: tunnelEnds(far)}})
@@ -62,10 +62,10 @@ func PodNetwork(sc Inputs) (service.Service, error) {
 
 // gatewayCommands returns the commands that create the bridge with its IPv6 address. If the plugin added that address, duplicate address
 // detection would make it unusable for up to 2 s. The MAC address is fixed, or the bridge would change it as pods come and go.
-func gatewayCommands(sc Inputs) []string {
-	for _, p := range sharesOf(sc.Self) {
+func gatewayCommands(in Inputs) []string {
+	for _, p := range podCIDRsOf(in.Self) {
 		if p.Addr().Is6() {
-			return []string{fmt.Sprintf("-/sbin/ip link add cni0 address %s type bridge", macOf(sc.Self)),
+			return []string{fmt.Sprintf("-/sbin/ip link add cni0 address %s type bridge", macOf(in.Self)),
 				fmt.Sprintf("/sbin/ip address replace %s/%d dev cni0 nodad", p.Masked().Addr().Next(), p.Bits())}
 		}
 	}
@@ -73,8 +73,8 @@ func gatewayCommands(sc Inputs) []string {
 }
 
 // routesUnit returns the unit that applies the routes and masquerading on every start and reload.
-func routesUnit(sc Inputs, family string, links []string) string {
-	at := sc.Layout.PodNetwork
+func routesUnit(in Inputs, family string, links []string) string {
+	at := in.Layout.PodNetwork
 	// With -force, one bad peer does not block the other routes. The service still fails, so the routes file is not copied. The first
 	// line of that copy holds the stamp, because a oneshot service has no process to report it.
 	apply := []string{"/usr/sbin/nft -f " + at.Masquerade, "/sbin/ip " + family + " -force -batch " + at.Routes, "/bin/cp " + at.Routes +
@@ -84,10 +84,10 @@ func routesUnit(sc Inputs, family string, links []string) string {
 		"[Unit]",
 		"Description=Routes to the pods of other hosts",
 		"Documentation=https://quorate.dev",
-		"X-Quorate=" + sc.Cluster,
+		"X-Quorate=" + in.Cluster,
 		"Wants=network-online.target " + path.Base(at.Watch),
 		"After=network-online.target systemd-networkd.service nftables.service",
-		"Before=" + sc.Layout.Service(model.Kubelet),
+		"Before=" + in.Layout.Service(model.Kubelet),
 		// The distribution's nftables.service flushes all tables when it starts or reloads.
 		"PartOf=nftables.service",
 		"ReloadPropagatedFrom=nftables.service",
@@ -102,13 +102,13 @@ func routesUnit(sc Inputs, family string, links []string) string {
 	}
 	lines = append(lines, sandbox...)
 	for _, c := range apply {
-		lines = append(lines, "ExecStart="+sc.sandboxed(c))
+		lines = append(lines, "ExecStart="+in.sandboxed(c))
 	}
 	for _, c := range apply {
-		lines = append(lines, "ExecReload="+sc.sandboxed(c))
+		lines = append(lines, "ExecReload="+in.sandboxed(c))
 	}
 	watch := "start"
-	if sc.Spec.Network.DualStack() { // the running instance may watch only one IP family
+	if in.Spec.Network.DualStack() { // the running instance may watch only one IP family
 		watch = "restart"
 	}
 	lines = append(lines,
@@ -126,27 +126,27 @@ func routesUnit(sc Inputs, family string, links []string) string {
 // routesWatch returns the unit that restores deleted routes. systemd-networkd and NetworkManager delete routes that they do not know. The
 // kernel drops routes without an event when a link or its address goes away, so the return of the link's own route is the trigger in that
 // case. The monitor restarts after each trigger, so that a burst of events costs one round.
-func routesWatch(sc Inputs, family string) string {
-	routes := sc.Layout.Service(model.PodNetwork)
+func routesWatch(in Inputs, family string) string {
+	routes := in.Layout.Service(model.PodNetwork)
 	link := "scope link"
-	if sc.Spec.Network.HasIPv6() {
+	if in.Spec.Network.HasIPv6() {
 		link = ""
 	}
 	// The sleep gives the monitor time to start listening.
 	script := fmt.Sprintf("while :; do sh -c 'echo $$; exec ip %[1]s monitor route' | { read monitor; sleep 0.2; "+
 		"grep '^route replace' %[2]s | ip %[1]s -force -batch -; grep -E -m 1 '^Deleted .* proto %[3]s|proto kernel %[4]s'; "+
-		"kill $monitor; }; done", family, sc.Layout.PodNetwork.Routes, routeProtocol, link)
+		"kill $monitor; }; done", family, in.Layout.PodNetwork.Routes, routeProtocol, link)
 	return strings.Join(slices.Concat([]string{
 		"[Unit]",
 		"Description=Put back routes to the pods of other hosts",
 		"Documentation=https://quorate.dev",
-		"X-Quorate=" + sc.Cluster,
+		"X-Quorate=" + in.Cluster,
 		"After=" + routes,
 		"PartOf=" + routes,
 		"StartLimitIntervalSec=0",
 		"",
 		"[Service]",
-		"ExecStart=" + sc.sandboxed("/bin/sh -c "+edit.Quote(script)),
+		"ExecStart=" + in.sandboxed("/bin/sh -c "+edit.Quote(script)),
 		"Restart=always",
 		"TimeoutStopSec=1", // with cgroup v1, systemd may miss the exit of the last process
 		"CapabilityBoundingSet=CAP_NET_ADMIN",
@@ -169,21 +169,21 @@ func PodNetworkLeftovers() [][]string {
 
 // routeBatch returns an ip -batch script that flushes quorate's routes and adds the desired ones. One process does both, within a
 // fraction of a millisecond.
-func routeBatch(sc Inputs) (string, error) {
+func routeBatch(in Inputs) (string, error) {
 	out := []string{"# @QUORATE_CONFIG@", "route flush proto " + routeProtocol}
-	if sc.Spec.Network.DualStack() { // makes ip flush both IP families
+	if in.Spec.Network.DualStack() { // makes ip flush both IP families
 		out[1] += " table all"
 	}
-	peers := slices.SortedFunc(slices.Values(slices.Concat(sc.Nodes, sc.Leaving)),
+	peers := slices.SortedFunc(slices.Values(slices.Concat(in.Nodes, in.Leaving)),
 		func(a, b topology.Node) int { return strings.Compare(a.Name, b.Name) })
 	for _, n := range peers {
-		if n.Name == sc.Self.Name || n.PodCIDR == "" {
+		if n.Name == in.Self.Name || n.PodCIDR == "" {
 			continue // a node without a pod CIDR has no pods yet
 		}
 		if _, err := netip.ParsePrefix(n.PodCIDR); err != nil {
-			return "", fmt.Errorf("route from %s to %s: pod network %q: %w", sc.Self.Name, n.Name, n.PodCIDR, err)
+			return "", fmt.Errorf("route from %s to %s: pod network %q: %w", in.Self.Name, n.Name, n.PodCIDR, err)
 		}
-		if sc.far(n) {
+		if in.far(n) {
 			out = append(out, tunnelRoutes(n)...)
 			continue
 		}
@@ -197,9 +197,9 @@ func routeBatch(sc Inputs) (string, error) {
 
 // masquerade returns the nftables rules that masquerade outbound pod traffic. Traffic within the pod network keeps its source address.
 // Declaring and deleting each table first makes the file idempotent.
-func masquerade(sc Inputs, shares []netip.Prefix) string {
-	text, all := "# Written by quorate; changes are overwritten.\n", strings.Split(sc.Spec.Network.PodCIDR, ",")
-	for i, self := range shares {
+func masquerade(in Inputs, cidrs []netip.Prefix) string {
+	text, all := "# Written by quorate; changes are overwritten.\n", strings.Split(in.Spec.Network.PodCIDR, ",")
+	for i, self := range cidrs {
 		text += fmt.Sprintf(`table %[1]s quorate-masq
 delete table %[1]s quorate-masq
 table %[1]s quorate-masq {
@@ -214,11 +214,11 @@ table %[1]s quorate-masq {
 }
 
 // bridgeConflist returns the CNI configuration, which uses the plugins bridge, host-local and portmap (cni.dev/plugins/current).
-func bridgeConflist(shares []netip.Prefix) ([]byte, error) {
+func bridgeConflist(cidrs []netip.Prefix) ([]byte, error) {
 	type m = map[string]any
 	var ranges [][]m
 	var routes []m
-	for _, p := range shares {
+	for _, p := range cidrs {
 		ranges, routes = append(ranges, []m{{"subnet": p.Masked().String()}}), append(routes, m{"dst": byFamily(p.Addr(), "0.0.0.0/0", "::/0")})
 	}
 	return json.MarshalIndent(m{
@@ -234,7 +234,9 @@ func bridgeConflist(shares []netip.Prefix) ([]byte, error) {
 	}, "", "  ")
 }
 
-func sharesOf(n topology.Node) []netip.Prefix { return spec.Ranges(n.PodCIDR + "," + n.SecondPodCIDR) }
+func podCIDRsOf(n topology.Node) []netip.Prefix {
+	return spec.Ranges(n.PodCIDR + "," + n.SecondPodCIDR)
+}
 
 func byFamily(a netip.Addr, four, six string) string {
 	if a.Is6() {

@@ -17,15 +17,15 @@ func TestFlagsAgainstRealBinaries(t *testing.T) {
 	for _, name := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy"} {
 		t.Run(name, func(t *testing.T) {
 			help := testenv.Run(t, exec.Command(artifacttest.Binary(t, versions, name), "--help"))
-			sc := componenttest.Prod("cp1")
-			sc.Spec.Kubernetes.Version = versions.Kubernetes
+			in := componenttest.Prod("cp1")
+			in.Spec.Kubernetes.Version = versions.Kubernetes
 			if name == "kube-controller-manager" {
-				sc.Spec.Network.CNI = "none" // the larger set of flags
+				in.Spec.Network.CNI = "none" // the larger set of flags
 			}
 			if name == "kube-apiserver" {
-				sc.Spec.Security = "restricted"
+				in.Spec.Security = "restricted"
 			}
-			s, err := renderers[name](sc)
+			s, err := renderers[name](in)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -13,16 +13,16 @@ import (
 
 // A kubelet that runs static pods watches their directory, and applies etcd's fence before it starts etcd.
 func TestKubeletOfPods(t *testing.T) {
-	sc := componenttest.Prod("cp2")
+	in := componenttest.Prod("cp2")
 	text := func() string {
-		s := mustRender(t, component.Kubelet, sc)
+		s := mustRender(t, component.Kubelet, in)
 		return s.Unit + contents(s.Files)
 	}
-	if strings.Contains(text(), "staticPodPath") || strings.Contains(text(), sc.Layout.Own.Fence) {
+	if strings.Contains(text(), "staticPodPath") || strings.Contains(text(), in.Layout.Own.Fence) {
 		t.Error("a kubelet without static pods knows of them")
 	}
-	sc.Pods[model.Etcd], sc.Layout = true, layout.Kubeadm()
-	if !strings.Contains(text(), "staticPodPath: "+sc.Layout.Kubelet.Manifests) || !strings.Contains(text(), sc.Layout.Own.Fence) {
+	in.Pods[model.Etcd], in.Layout = true, layout.Kubeadm()
+	if !strings.Contains(text(), "staticPodPath: "+in.Layout.Kubelet.Manifests) || !strings.Contains(text(), in.Layout.Own.Fence) {
 		t.Error("a kubelet with static pods does not know of them")
 	}
 }

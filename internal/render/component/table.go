@@ -26,16 +26,16 @@ type Traits struct {
 // Table has an entry for each component.
 var Table = [model.NumComponents]Traits{
 	model.Containerd: {On: onNodes, Render: Containerd},
-	model.Etcd: {On: onMembers, Render: etcdOfHost, Made: etcdMade, Requests: etcdAsks,
+	model.Etcd: {On: onMembers, Render: etcdOfHost, Made: etcdMade, Requests: etcdChecks,
 		Watch: service.Watch{ServesStarting: true}},
 	model.APIServer: {On: onControlPlanes, Render: APIServer, Made: apiServerMade,
 		Requests: readyz},
 	model.ControllerManager: {On: onControlPlanes, Render: ControllerManager, Made: controllerManagerMade,
 		Watch: service.Watch{Silent: true}},
 	model.Scheduler:  {On: onControlPlanes, Render: Scheduler, Made: schedulerMade, Watch: service.Watch{Silent: true}},
-	model.Nginx:      {On: nginxNodes, Render: Nginx, Stamp: frontDoorStamp, Requests: frontDoorAsks, Watch: service.Watch{Drains: true}},
-	model.Balancer:   {On: builtinNodes, Render: Balancer, Stamp: balancerStamp, Requests: balancerAsks, Watch: service.Watch{Drains: true}},
-	model.HAProxy:    {On: onLoadBalancers, Render: HAProxy, Stamp: haproxyStamp, Requests: haproxyAsks, Watch: service.Watch{Drains: true}},
+	model.Nginx:      {On: nginxNodes, Render: Nginx, Stamp: nginxStamp, Requests: nginxChecks, Watch: service.Watch{Drains: true}},
+	model.Balancer:   {On: builtinNodes, Render: Balancer, Stamp: balancerStamp, Requests: balancerChecks, Watch: service.Watch{Drains: true}},
+	model.HAProxy:    {On: onLoadBalancers, Render: HAProxy, Stamp: haproxyStamp, Requests: haproxyChecks, Watch: service.Watch{Drains: true}},
 	model.Keepalived: {On: onLoadBalancers, Render: Keepalived, Stamp: keepalivedStamp, Watch: service.Watch{Drains: true}},
 	model.PodNetwork: {On: bridgedNodes, Render: PodNetwork, Stamp: routesStamp},
 	model.Kubelet:    {On: onNodes, Render: Kubelet, Watch: service.Watch{Silent: true}},
@@ -46,9 +46,9 @@ func local(port, path string) string {
 	return "http://" + net.JoinHostPort(layout.Loopback, port) + path
 }
 
-// etcdAsks returns two health checks: whether the member has quorum, and whether it can read its own data.
+// etcdChecks returns two health checks: whether the member has quorum, and whether it can read its own data.
 // They exclude alarms, because one member's alarm makes all of them report unhealthy, and with NOSPACE they still read and vote.
-func etcdAsks(at layout.Layout) []service.Request {
+func etcdChecks(at layout.Layout) []service.Request {
 	if at.Origins.Cloned(model.Etcd) { // an adopted unit may have no metrics port
 		url := at.Etcd.ClientURL("$at_etcd") + "/health?exclude=NOSPACE"
 		return []service.Request{{URL: url, Seconds: 2, Client: at.PKI.EtcdClient},
@@ -75,13 +75,13 @@ func readyz(at layout.Layout) []service.Request {
 	return []service.Request{check}
 }
 
-func frontDoorAsks(at layout.Layout) []service.Request {
+func nginxChecks(at layout.Layout) []service.Request {
 	return []service.Request{{URL: local(at.Nginx.HealthPort, "/quorate"), Seconds: 2}}
 }
 
-func frontDoorStamp(at layout.Layout) string { return "said " + at.Unit(model.Nginx) + ".1" }
+func nginxStamp(at layout.Layout) string { return "said " + at.Unit(model.Nginx) + ".1" }
 
-func balancerAsks(at layout.Layout) []service.Request {
+func balancerChecks(at layout.Layout) []service.Request {
 	return []service.Request{{URL: local(at.Balancer.HealthPort, "/healthz"), Seconds: 2}}
 }
 
@@ -124,9 +124,9 @@ func onLoadBalancers(c Inputs) bool {
 	return c.Self.LoadBalancer && c.Spec.LoadBalancer.Kind == spec.HAProxyBalancer
 }
 
-// RendererOf returns the renderer for a component of sc.Self.
-func RendererOf(v model.Component, sc Inputs) Renderer {
-	if sc.Pods[v] {
+// RendererOf returns the renderer for a component of in.Self.
+func RendererOf(v model.Component, in Inputs) Renderer {
+	if in.Pods[v] {
 		return Table[v].Made
 	}
 	return Table[v].Render

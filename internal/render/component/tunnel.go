@@ -44,16 +44,16 @@ func macOf(n topology.Node) net.HardwareAddr {
 
 // tunnelCommands returns the commands that create the host's tunnel endpoint. It inherits its MTU from the underlying interface, and has
 // an address in the host's pod CIDR, so that replies to the host also use the tunnel.
-func tunnelCommands(sc Inputs, far []topology.Node) (out []string) {
+func tunnelCommands(in Inputs, far []topology.Node) (out []string) {
 	if len(far) == 0 {
 		return nil
 	}
 	out = append(out, fmt.Sprintf("-/sbin/ip link add %s address %s type vxlan id %s dstport %s local %s dev %s nolearning",
-		TunnelLink, macOf(sc.Self), routeProtocol, TunnelPort, sc.Self.Address, edit.Quote(sc.Interface)))
-	for _, p := range sharesOf(sc.Self) {
+		TunnelLink, macOf(in.Self), routeProtocol, TunnelPort, in.Self.Address, edit.Quote(in.Interface)))
+	for _, p := range podCIDRsOf(in.Self) {
 		out = append(out, fmt.Sprintf("/sbin/ip address replace %s dev %s%s", p.Addr(), TunnelLink, byFamily(p.Addr(), "", " nodad")))
 	}
-	return append(out, "/sbin/ip link set "+TunnelLink+" up", "/sbin/bridge -batch "+sc.Layout.PodNetwork.Tunnels)
+	return append(out, "/sbin/ip link set "+TunnelLink+" up", "/sbin/bridge -batch "+in.Layout.PodNetwork.Tunnels)
 }
 
 // tunnelEnds returns a bridge -batch script with a forwarding entry for each remote endpoint.
@@ -68,7 +68,7 @@ func tunnelEnds(far []topology.Node) (out []byte) {
 // observations.
 func tunnelRoutes(n topology.Node) (out []string) {
 	mac, addresses := macOf(n), []string{n.Address, n.SecondAddress}
-	for i, p := range sharesOf(n) {
+	for i, p := range podCIDRsOf(n) {
 		hop := byFamily(p.Addr(), p.Addr().String(), fmt.Sprintf("fe80::%x:%x:%x", []byte(mac[:2]), []byte(mac[2:4]), []byte(mac[4:])))
 		out = append(out, fmt.Sprintf("neighbour replace %s lladdr %s dev %s nud permanent", hop, mac, TunnelLink),
 			fmt.Sprintf("route replace %s via %s dev %s onlink proto %s # %s", p, hop, TunnelLink, routeProtocol, addresses[i]))
@@ -78,12 +78,12 @@ func tunnelRoutes(n topology.Node) (out []string) {
 
 // tunnelFilter returns the nftables rules that accept packets with the tunnel's VNI only from its other endpoints, because VXLAN has no
 // authentication. They also clamp the MSS. They have their own table which, like the link, remains after the last remote host has left.
-func tunnelFilter(sc Inputs, far []topology.Node) (text string) {
+func tunnelFilter(in Inputs, far []topology.Node) (text string) {
 	if len(far) == 0 {
 		return ""
 	}
 	ends := lists.Map(far, func(n topology.Node) string { return n.Address })
-	for i, p := range sharesOf(sc.Self) {
+	for i, p := range podCIDRsOf(in.Self) {
 		family, from := byFamily(p.Addr(), "ip", "ip6"), ""
 		if i == 0 {
 			from = fmt.Sprintf("%s saddr != { %s } ", family, strings.Join(ends, ", "))

@@ -27,30 +27,30 @@ func (c Inputs) vrrpPart() (priority int, peers []string) {
 
 // virtualRouter returns quorate-lb's VRRP configuration. It uses the same router ID and protocol version as Keepalived, so that either
 // can replace the other one host at a time.
-func virtualRouter(sc Inputs) []config.VIP {
-	if !sc.Holds() {
+func virtualRouter(in Inputs) []config.VIP {
+	if !in.Holds() {
 		return nil
 	}
-	vip := sc.Spec.LoadBalancer.VIP
-	priority, peers := sc.vrrpPart()
+	vip := in.Spec.LoadBalancer.VIP
+	priority, peers := in.vrrpPart()
 	return []config.VIP{{
-		Interface: sc.vipInterface(), VRID: vip.VRID, Addresses: []string{vip.Prefix().String()}, Priority: priority, Preempt: vip.Preempt,
-		Advert: config.Duration(time.Duration(vip.AdvertMilliseconds) * time.Millisecond), Source: sc.Self.Address, Peers: peers, Way: APIWay,
+		Interface: in.vipInterface(), VRID: vip.VRID, Addresses: []string{vip.Prefix().String()}, Priority: priority, Preempt: vip.Preempt,
+		Advert: config.Duration(time.Duration(vip.AdvertMilliseconds) * time.Millisecond), Source: in.Self.Address, Peers: peers, Way: APIWay,
 	}}
 }
 
 // capabilities returns the capabilities that quorate-lb needs to assign the virtual IP, and to send VRRP and ARP packets.
-func capabilities(sc Inputs) []string {
-	if !sc.Holds() {
+func capabilities(in Inputs) []string {
+	if !in.Holds() {
 		return nil
 	}
 	return []string{"CAP_NET_ADMIN", "CAP_NET_RAW"}
 }
 
 // holding returns the extra unit file lines for a host that can hold the virtual IP. The address is removed however the process exits.
-func holding(sc Inputs, program string) []string {
-	if !sc.Holds() {
+func holding(in Inputs, binary string) []string {
+	if !in.Holds() {
 		return nil
 	}
-	return []string{"RestrictAddressFamilies=AF_PACKET", "ExecStopPost=-" + program + " -config " + sc.Layout.Balancer.Config + " -takeoff"}
+	return []string{"RestrictAddressFamilies=AF_PACKET", "ExecStopPost=-" + binary + " -config " + in.Layout.Balancer.Config + " -takeoff"}
 }

@@ -19,10 +19,10 @@ func TestVirtualRouter(t *testing.T) {
 	alone := shared
 	alone.EtcdMembers = shared.APIServers
 	alone.LoadBalancers, alone.Self, alone.Spec.ControlPlaneEndpoint = nil, shared.APIServers[0], "api.t.example:8443"
-	for name, sc := range map[string]component.Inputs{"lb2": shared, "cp2": alone} {
-		s := mustRender(t, component.Balancer, sc)
+	for name, in := range map[string]component.Inputs{"lb2": shared, "cp2": alone} {
+		s := mustRender(t, component.Balancer, in)
 		f, parseErr := config.Parse([]byte(rendered(s)))
-		if parseErr != nil || len(f.VIPs) != 1 || !component.Table[model.Balancer].On(sc) {
+		if parseErr != nil || len(f.VIPs) != 1 || !component.Table[model.Balancer].On(in) {
 			t.Fatalf("%s: %+v, %v", name, f, parseErr)
 		}
 		componenttest.Golden(t, "quorate-lb.vip."+name+".txt", string(s.Rendered()[0].Content)+string(s.Rendered()[1].Content))

@@ -27,10 +27,10 @@ import (
 	"quorate.dev/quorate/internal/render/kubeadm"
 )
 
-// askTime is the timeout for the queries to one etcd member or API server. Another one can be tried instead.
-const askTime = 5 * time.Second
+// queryTimeout is the timeout for the queries to one etcd member or API server. Another one can be tried instead.
+const queryTimeout = 5 * time.Second
 
-func (o *Observer) askAPI(ctx context.Context, ob *observe.Observation, shared *pki.Shared) observe.APIView {
+func (o *Observer) queryAPI(ctx context.Context, ob *observe.Observation, shared *pki.Shared) observe.APIView {
 	v := observe.APIView{Err: ob.Nobody("API server", func(h *goal.Host) bool { return h.Node.ControlPlane }),
 		Nodes: map[model.HostID]kubeapi.NodeStatus{}, Moving: map[model.HostID][]kubeapi.Pod{}}
 	if shared == nil {
@@ -39,11 +39,11 @@ func (o *Observer) askAPI(ctx context.Context, ob *observe.Observation, shared *
 	ctx, cancel := context.WithTimeout(ctx, 12*time.Second)
 	defer cancel()
 	for _, id := range ob.IDs() {
-		if f := ob.Facts[id]; f.Err != nil || !f.Readyz || ob.Silent[id] {
+		if f := ob.Facts[id]; f.Err != nil || !f.Readyz || ob.Pending[id] {
 			continue
 		}
 		err := func() error {
-			limited, cancel := context.WithTimeout(ctx, askTime)
+			limited, cancel := context.WithTimeout(ctx, queryTimeout)
 			defer cancel()
 			c, err := o.API(limited, o.Hosts[id], shared)
 			if err != nil {
@@ -69,21 +69,21 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 	if err != nil {
 		return err
 	}
-	asks := []func() error{
+	queries := []func() error{
 		func() error {
 			if err := addons(ctx, v, c, ob.Goal); err != nil {
 				return err
 			}
 			return plugin(ctx, v, c, ob, nodes)
 		},
-		func() error { return kept(ctx, v, c, ob.Goal.File) },
+		func() error { return readApplied(ctx, v, c, ob.Goal.File) },
 		func() (err error) { v.OldCAs, err = c.HasOldCAs(ctx, keys); return err },
 	}
 	if ob.Goal.Want.Origins.AdoptedKubeadm() {
-		asks = append(asks, func() (err error) { v.KubeadmConfig, err = c.KubeadmConfiguration(ctx); return err })
+		queries = append(queries, func() (err error) { v.KubeadmConfig, err = c.KubeadmConfiguration(ctx); return err })
 	}
-	if ob.UnheardProxy() {
-		asks = append(asks, func() (err error) {
+	if ob.HasUnobservedProxy() {
+		queries = append(queries, func() (err error) {
 			v.Proxies, err = c.Readers(ctx, "kube-system", "k8s-app=kube-proxy", "kube-proxy", observe.ProxyKey)
 			if errors.Is(err, fs.ErrNotExist) { // the cluster uses a replacement for kube-proxy
 				return nil
@@ -94,7 +94,7 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 	var mu sync.Mutex
 	v.Names = map[string]string{}
 	for doc, of := range documents(ob.Goal) {
-		asks = append(asks, func() error {
+		queries = append(queries, func() error {
 			server, err := of(ctx, c)
 			if err != nil {
 				return nil // this one stays unknown; the other results still count
@@ -111,7 +111,7 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 		if !n.Leaving {
 			continue
 		}
-		asks = append(asks, func() error {
+		queries = append(queries, func() error {
 			pods, err := c.PodsOn(ctx, n)
 			mu.Lock()
 			defer mu.Unlock()
@@ -119,7 +119,7 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 			return err
 		})
 	}
-	return together(asks)
+	return together(queries)
 }
 
 // together runs the calls in parallel, and returns the error of the first in the list that fails.
@@ -194,12 +194,12 @@ func Departed(ctx context.Context, c *kubeapi.Client, file *spec.Cluster) ([]kub
 			v.Nodes[model.HostID(n.Name)] = n
 		}
 	}
-	err := kept(ctx, &v, c, file)
+	err := readApplied(ctx, &v, c, file)
 	return v.Departed, err
 }
 
-// kept reads the last applied file and the list of removed hosts from the cluster.
-func kept(ctx context.Context, v *observe.APIView, c *kubeapi.Client, file *spec.Cluster) error {
+// readApplied reads the last applied file and the list of removed hosts from the cluster.
+func readApplied(ctx context.Context, v *observe.APIView, c *kubeapi.Client, file *spec.Cluster) error {
 	text, list, err := c.Kept(ctx)
 	if err != nil {
 		return err
@@ -226,11 +226,11 @@ func inConfigMap(namespace, name, key string, server func([]byte) (string, error
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return "", err
 		}
-		says, err := server([]byte(data[key]))
+		address, err := server([]byte(data[key]))
 		if err != nil {
 			return "", nil
 		}
-		return says, nil
+		return address, nil
 	}
 }
 

@@ -19,9 +19,9 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-// askUnlisted queries the status of members on hosts that quorate does not log in to, through a host whose own member responds. They
+// queryUnlisted queries the status of members on hosts that quorate does not log in to, through a host whose own member responds. They
 // count toward quorum like any other.
-func (o *Observer) askUnlisted(ctx context.Context, v *observe.EtcdView, ob *observe.Observation, through host.Host, shared *pki.Shared) {
+func (o *Observer) queryUnlisted(ctx context.Context, v *observe.EtcdView, ob *observe.Observation, through host.Host, shared *pki.Shared) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	var mu sync.Mutex
@@ -48,21 +48,21 @@ func (o *Observer) askUnlisted(ctx context.Context, v *observe.EtcdView, ob *obs
 	})
 }
 
-// askEtcd gets the status of each running member, and the member list from one that has quorum, or else from any.
-func (o *Observer) askEtcd(ctx context.Context, ob *observe.Observation, shared *pki.Shared, hurry bool) observe.EtcdView {
+// queryEtcd gets the status of each running member, and the member list from one that has quorum, or else from any.
+func (o *Observer) queryEtcd(ctx context.Context, ob *observe.Observation, shared *pki.Shared, hurry bool) observe.EtcdView {
 	v := observe.EtcdView{Members: map[model.HostID]etcd.Member{}, Status: map[model.HostID]etcd.Status{}, Learners: map[model.HostID]bool{},
 		Fresh: true}
-	var ask []model.HostID
+	var query []model.HostID
 	for _, id := range ob.IDs() {
 		f := ob.Facts[id]
 		if f.Err == nil && (f.Data || f.Bootstrapped) {
 			v.Fresh = false
 		}
-		if f.Err == nil && (f.EtcdHealth || f.EtcdLocal) && !ob.Silent[id] {
-			ask = append(ask, id)
+		if f.Err == nil && (f.EtcdHealth || f.EtcdLocal) && !ob.Pending[id] {
+			query = append(query, id)
 		}
 	}
-	if len(ask) == 0 {
+	if len(query) == 0 {
 		v.Err = ob.Nobody("etcd member", func(h *goal.Host) bool { return h.Node.Etcd })
 		return v
 	}
@@ -72,14 +72,14 @@ func (o *Observer) askEtcd(ctx context.Context, ob *observe.Observation, shared 
 	}
 	ctx, cancel := context.WithTimeout(ctx, 12*time.Second)
 	defer cancel()
-	o.statuses(ctx, &v, ask, shared, hurry)
+	o.statuses(ctx, &v, query, shared, hurry)
 	// Prefer members that have quorum, and among them those that returned a status.
 	rank := func(id model.HostID) int {
 		_, serves := v.Status[id]
 		return 2*model.Ordinal(!ob.Facts[id].EtcdHealth) + model.Ordinal(!serves)
 	}
-	slices.SortStableFunc(ask, func(a, b model.HostID) int { return rank(a) - rank(b) })
-	for _, id := range ask {
+	slices.SortStableFunc(query, func(a, b model.HostID) int { return rank(a) - rank(b) })
+	for _, id := range query {
 		c, err := o.Etcd(ctx, o.Hosts[id], shared)
 		if err != nil {
 			v.Err = err
@@ -90,7 +90,7 @@ func (o *Observer) askEtcd(ctx context.Context, ob *observe.Observation, shared 
 		if agreed {
 			list = c.Members
 		}
-		one, cancel := context.WithTimeout(ctx, askTime)
+		one, cancel := context.WithTimeout(ctx, queryTimeout)
 		members, err := list(one)
 		cancel()
 		if err != nil {
@@ -102,7 +102,7 @@ func (o *Observer) askEtcd(ctx context.Context, ob *observe.Observation, shared 
 			at := ob.HostOfMember(m)
 			v.Members[at], v.Learners[at] = m, m.Learner
 		}
-		o.askUnlisted(ctx, &v, ob, o.Hosts[id], shared)
+		o.queryUnlisted(ctx, &v, ob, o.Hosts[id], shared)
 		break
 	}
 	return v
@@ -110,15 +110,15 @@ func (o *Observer) askEtcd(ctx context.Context, ob *observe.Observation, shared 
 
 // statuses queries each member's status, and records a conflict if their cluster IDs differ. A member that has just started can accept
 // connections for up to 7 s before it serves them, if its first message to its peers was lost, so hurry shortens the timeout.
-func (o *Observer) statuses(ctx context.Context, v *observe.EtcdView, ask []model.HostID, shared *pki.Shared, hurry bool) {
-	limit := askTime
+func (o *Observer) statuses(ctx context.Context, v *observe.EtcdView, query []model.HostID, shared *pki.Shared, hurry bool) {
+	limit := queryTimeout
 	if hurry {
 		limit = time.Second
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var mu sync.Mutex
-	host.Each(ask, func(_ int, id model.HostID) {
+	host.Each(query, func(_ int, id model.HostID) {
 		c, err := o.Etcd(ctx, o.Hosts[id], shared)
 		if err != nil {
 			return

@@ -20,7 +20,7 @@ func (o *Observer) workloads(ctx context.Context, c *kubeapi.Client) observe.Wor
 	if fresh {
 		return last
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
 	wg.Go(func() { last.Fixed, last.Etcd, last.Err = c.FixedServers(ctx) })

@@ -26,8 +26,8 @@ func (o *Observer) SetGoal(file *spec.Cluster, arts goal.Artifacts) {
 	o.lastGoal, o.lastGoalWithoutLost = goalCache{}, goalCache{}
 }
 
-// learn records the Nodes that the API server reports, and reports whether that changes the allocation of pod CIDRs.
-func (o *Observer) learn(v observe.APIView) bool {
+// recordNodes records the Nodes that the API server reports, and reports whether that changes the allocation of pod CIDRs.
+func (o *Observer) recordNodes(v observe.APIView) bool {
 	if v.Err != nil {
 		return false
 	}

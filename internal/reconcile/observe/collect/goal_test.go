@@ -29,7 +29,7 @@ func TestGoalIsBuiltOnlyWhenItsInputsChange(t *testing.T) {
 	if reverted.Hosts["cp3"].Inputs.CgroupV1 {
 		t.Error("the goal does not follow the probes of its own observation")
 	}
-	if !sameBuild(changed, o.frame) {
+	if !sameBuild(changed, o.probeGoal) {
 		t.Error("the probes did not reuse the previous goal")
 	}
 

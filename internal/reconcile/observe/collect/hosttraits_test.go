@@ -15,7 +15,7 @@ import (
 )
 
 // The address for a removed host's pods is taken from the other hosts' routes.
-func TestLeavingNature(t *testing.T) {
+func TestTraitsOfALeavingHost(t *testing.T) {
 	o, _ := observer(t, nil)
 	const conflist = `{"plugins":[{"ipam":{"ranges":[[{"subnet":"10.244.7.0/24"}]]}}]}`
 	seen := func(old1 inspect.Facts) goal.HostTraits {
@@ -35,7 +35,7 @@ func TestLeavingNature(t *testing.T) {
 	if got := seen(inspect.Facts{}); !reflect.DeepEqual(got, goal.HostTraits{}) {
 		t.Errorf("one that is clean: %+v", got)
 	}
-	o.learn(observe.APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"cp1": {}}})
+	o.recordNodes(observe.APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"cp1": {}}})
 	if got := seen(inspect.Facts{Conflist: conflist}); got.Address != "" {
 		t.Errorf("one whose node is deleted and whose kubelet has stopped: %+v", got)
 	}
@@ -47,7 +47,7 @@ func TestLeavingNature(t *testing.T) {
 }
 
 // Attack: root on a worker claims an arbitrary pod CIDR or another host's, or forges another host's routes.
-func TestForgedShares(t *testing.T) {
+func TestForgedPodCIDRs(t *testing.T) {
 	conflist := func(cidr string) string { return `{"plugins":[{"ipam":{"ranges":[[{"subnet":"` + cidr + `"}]]}}]}` }
 	for name, cidr := range map[string]string{"half of the world": "0.0.0.0/1", "another's": "10.244.1.0/24", "all pods": "10.244.0.0/16"} {
 		o, _ := observer(t, nil)
@@ -62,7 +62,7 @@ func TestForgedShares(t *testing.T) {
 			o.facts["cp2"] = cp2
 			for _, api := range []bool{false, true} {
 				if api {
-					o.learn(observe.APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"cp2": {PodCIDR: "10.244.1.0/24"},
+					o.recordNodes(observe.APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"cp2": {PodCIDR: "10.244.1.0/24"},
 						"a-worker": {PodCIDR: "10.244.7.0/24"}}})
 				}
 				g, err := o.goal()

@@ -93,7 +93,7 @@ func oldSource(ctx context.Context, h host.Runner, ob *observe.Observation, m mo
 			peers = append(peers, n.Address)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	routes, err := host.Output(ctx, h, host.Script{What: "ip route get", Text: `for a; do ip -o route get "$a" || exit; done`, Args: peers})
 	if err != nil {

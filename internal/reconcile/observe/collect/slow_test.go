@@ -38,7 +38,7 @@ func TestProbeLimit(t *testing.T) {
 }
 
 // A slow control plane node is waited for, unless another one is fast.
-func TestSlowFirstLook(t *testing.T) {
+func TestSlowFirstObservation(t *testing.T) {
 	for quick, want := range map[bool]time.Duration{false: 45 * time.Second, true: inspect.Timeout} {
 		synctest.Test(t, func(t *testing.T) {
 			o := &Observer{facts: map[model.HostID]inspect.Facts{}, File: &spec.Cluster{}}
@@ -55,7 +55,7 @@ func TestSlowFirstLook(t *testing.T) {
 					return inspect.Facts{}
 				}
 			})
-			if took := time.Since(begun); took != want || silent(f.Err) != quick {
+			if took := time.Since(begun); took != want || unresponsive(f.Err) != quick {
 				t.Errorf("another is quick: %v; it took %s: %v", quick, took, f.Err)
 			}
 		})

@@ -55,7 +55,7 @@ func (o *Observer) staleAddresses(ctx context.Context, ob *observe.Observation, 
 }
 
 func (o *Observer) search(ctx context.Context, ob *observe.Observation, id model.HostID, moves clone.Moves) observe.Search {
-	if ob.Silent[id] {
+	if ob.Pending[id] {
 		return observe.Search{Failed: "it has not responded in time"}
 	}
 	ctx, cancel := context.WithTimeout(ctx, inspect.Timeout)

@@ -38,7 +38,7 @@ func (s ServiceFailover) Works() bool { return s.State == "standby" || s.State =
 var clusterID = regexp.MustCompile(`(?m)^ *clusterID:[^0-9a-f\n]*([0-9a-f]+)`)
 
 // readBalancer parses quorate-lb's health report, given an excerpt of its configuration file and that file's digest.
-func readBalancer(health, ways, sum string) (b Balancer) {
+func readBalancer(health, listeners, sum string) (b Balancer) {
 	b.Router = model.Is(false)
 	var h struct { // a subset of Health in package lb/admin
 		Digest   string                    `json:"digest"`
@@ -57,7 +57,7 @@ func readBalancer(health, ways, sum string) (b Balancer) {
 			b.router(r.Addresses, r.State, r.Reason)
 		}
 	}
-	if m := clusterID.FindStringSubmatch(ways); m != nil {
+	if m := clusterID.FindStringSubmatch(listeners); m != nil {
 		b.Cluster = m[1]
 	}
 	b.Current = h.Digest != "" && h.Digest == sum

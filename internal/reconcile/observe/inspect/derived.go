@@ -155,9 +155,9 @@ func (f *Facts) ReadKubelet(text []byte, now time.Time) {
 	}
 }
 
-// theirEtcd returns the facts about a host that runs only an unmanaged etcd member. quorate does not log in to it, and queries etcd
-// through a control plane node.
-func theirEtcd(h *goal.Host) Facts {
+// unmanagedEtcdFacts returns the facts about a host that runs only an unmanaged etcd member. quorate does not log in to it, and queries
+// etcd through a control plane node.
+func unmanagedEtcdFacts(h *goal.Host) Facts {
 	return Facts{AtEtcd: h.Node.Address, Addresses: []string{h.Node.Address}, Data: true}
 }
 

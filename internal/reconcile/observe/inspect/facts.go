@@ -76,7 +76,7 @@ type Facts struct {
 	Services         map[model.Component]service.State
 	EtcdHealth       bool   // a linearizable read succeeded
 	EtcdLocal        bool   // a serializable read succeeded
-	EtcdMute         bool   // etcd is running, but timed out on its own host
+	EtcdTimedOut     bool   // etcd is running, but timed out on its own host
 	EtcdDataLost     bool   // etcd exits because its log does not match what its peers expect
 	EtcdDamage       string // the log line with which it keeps exiting because its data is damaged
 	EtcdSnapshot     string // the newest snapshot on the host; read only while etcd is not running
@@ -130,7 +130,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	line := func(name string) string { s, _, _ := strings.Cut(frames[name], "\n"); return strings.TrimSpace(s) }
 	f.OS = strings.Trim(service.Pairs(frames["os"], "=")["PRETTY_NAME"], `"`)
 	f.Arch, f.Kernel, f.MachineID = line("arch"), line("kernel"), line("machine-id")
-	f.Swap, f.Room = line("swap") != "", room(line("room"))
+	f.Swap, f.Room = line("swap") != "", diskSpace(line("room"))
 	f.CgroupV1, f.SELinux = line("cgroup") == "v1", line("selinux") == "yes"
 	f.StreamModule, f.ReadOnlyUsr = line("stream"), line("readonly") == "yes"
 	f.ResolvConf, f.Marker, f.MemberName = line("resolv"), line("marker"), first(cut(namedAs, frames["named"]))
@@ -166,7 +166,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	f.Agent, f.Move = readAgent(frames), readMove(frames, f.EtcdFlags)
 	f.Modes, f.KubeletRoot = modes(frames["modes"]), kubeletRoot(frames["addressed"], at)
 	f.Links, f.Brought = service.Pairs(frames["links"], " "), Lines(frames["brought"])
-	f.programs(frames)
+	f.readBinaries(frames)
 	f.Sysctls = service.Pairs(frames["sysctls"], "=")
 	if err := service.QueryFailure(frames); err != nil {
 		return f, err
@@ -185,8 +185,8 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	return f, nil
 }
 
-// room parses a number of blocks and their size.
-func room(line string) model.Known[int64] {
+// diskSpace parses a number of blocks and their size.
+func diskSpace(line string) model.Known[int64] {
 	var blocks, size int64
 	if _, err := fmt.Sscan(line, &blocks, &size); err != nil {
 		return model.Known[int64]{}
@@ -201,8 +201,8 @@ func (f *Facts) haproxy(frames map[string]string) {
 	f.Rotation = service.Pairs(frames["rotation"], " ")
 }
 
-// programs reads the digests of the installed binaries, and where they are stored.
-func (f *Facts) programs(frames map[string]string) {
+// readBinaries reads the digests of the installed binaries, and where they are stored.
+func (f *Facts) readBinaries(frames map[string]string) {
 	for _, l := range Lines(frames["programs"]) {
 		if sum, path, ok := strings.Cut(l, " "); ok {
 			f.Binaries[path] = sum
@@ -235,11 +235,11 @@ func (f *Facts) etcd(frames map[string]string, line func(frame string) string, a
 			f.DataOf, f.MemberID = etcd.HexCluster(cluster), member
 		}
 	}
-	says := service.Pairs(frames["etcd"], " ")
-	f.EtcdHealth = strings.Contains(says["health"], `"health":"true"`)
-	f.EtcdLocal = strings.Contains(says["local"], `"health":"true"`)
-	_, runs := says["health"]
-	f.EtcdMute = runs && says["health"] == "" && says["local"] == ""
+	values := service.Pairs(frames["etcd"], " ")
+	f.EtcdHealth = strings.Contains(values["health"], `"health":"true"`)
+	f.EtcdLocal = strings.Contains(values["local"], `"health":"true"`)
+	_, runs := values["health"]
+	f.EtcdTimedOut = runs && values["health"] == "" && values["local"] == ""
 	return nil
 }
 
@@ -261,14 +261,14 @@ var (
 	fenced   = regexp.MustCompile(` saddr (\S+) `)
 	behind   = regexp.MustCompile(`^ *server [^ :]+ (\S+)`) // a name with a colon is another load balancer
 	virtual  = regexp.MustCompile(`^ *([^ /]+)/\d+ dev `)
-	card     = regexp.MustCompile(`^\d+: +([^ @]+)\S* +inet6? ([^ /]+)`)
+	iface    = regexp.MustCompile(`^\d+: +([^ @]+)\S* +inet6? ([^ /]+)`)
 )
 
 // interfaces parses the output of ip -o addr into interface names by address.
 func interfaces(text string) map[string]string {
 	out := map[string]string{}
 	for l := range strings.Lines(text) {
-		if m := card.FindStringSubmatch(l); m != nil {
+		if m := iface.FindStringSubmatch(l); m != nil {
 			out[m[2]] = m[1]
 		}
 	}

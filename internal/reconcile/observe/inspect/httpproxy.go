@@ -24,15 +24,15 @@ func (p ProxyVariables) Covers(endpoint string) bool {
 func readProxyVariables(text string) map[string]ProxyVariables {
 	out := map[string]ProxyVariables{}
 	for _, line := range Lines(text) {
-		program, variable, _ := strings.Cut(line, ":")
-		p := out[program]
+		binary, variable, _ := strings.Cut(line, ":")
+		p := out[binary]
 		switch name, value, _ := strings.Cut(variable, "="); {
 		case strings.EqualFold(name, "https_proxy"):
 			p.Set = true
 		case name == "NO_PROXY", p.NoProxy == "":
 			p.NoProxy = value
 		}
-		out[program] = p
+		out[binary] = p
 	}
 	return out
 }

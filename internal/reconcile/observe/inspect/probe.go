@@ -73,7 +73,7 @@ func Limit(slowest time.Duration) time.Duration {
 // Probe inspects one host in a single round trip, within the given time limit.
 func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limit time.Duration) Facts {
 	if h := g.Host(id); h.Origin == model.Elsewhere {
-		return theirEtcd(h)
+		return unmanagedEtcdFacts(h)
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

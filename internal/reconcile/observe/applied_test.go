@@ -24,7 +24,7 @@ func TestKeptHosts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hosts, err := keptHosts(text)
+	hosts, err := appliedHosts(text)
 	if err != nil || len(hosts) != 1 || hosts[0].Name != "cp1" || hosts[0].Address != "192.0.2.11" ||
 		!slices.Equal(hosts[0].Roles, file.Spec.Hosts[0].Roles) {
 		t.Errorf("%v, %v of\n%s", hosts, err, text)
@@ -37,7 +37,7 @@ func TestFoundHostLeaves(t *testing.T) {
 	ob := observetest.Three(t)
 	ob.File.Spec.Adopted = &spec.Adopted{From: spec.FromKubeadm, Hosts: []string{"old1", "old2", "w1"}}
 	g := ob.Goal(t)
-	kept, err := keptHosts([]byte("spec: {adopted: {hosts: [old3, old5]}, hosts: [" +
+	kept, err := appliedHosts([]byte("spec: {adopted: {hosts: [old3, old5]}, hosts: [" +
 		"{name: old3, address: 192.0.2.7}, {name: old4, address: 192.0.2.8}, {name: old5, address: 192.0.2.10}]}"))
 	if err != nil {
 		t.Fatal(err)

@@ -82,9 +82,9 @@ func pastObservation(t *testing.T, f inspect.Facts) *observe.Observation {
 		f.HostsBlock = topology.HostsBlock(pastEndpoint, layout.Loopback, nil)
 	}
 	f.Addresses = []string{"127.0.0.1", "192.0.2.1"}
-	door := map[model.Component]service.State{model.Nginx: {Up: true}}
+	hasLB := map[model.Component]service.State{model.Nginx: {Up: true}}
 	return &observe.Observation{Goal: observetest.Outside(t, pastEndpoint),
-		Facts: map[model.HostID]inspect.Facts{"cp1": f, "cp2": {Services: door}}}
+		Facts: map[model.HostID]inspect.Facts{"cp1": f, "cp2": {Services: hasLB}}}
 }
 
 // While the name points to quorate's load balancer, the test bypasses it, and explains any failure.

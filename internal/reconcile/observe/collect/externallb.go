@@ -26,8 +26,8 @@ const firstTries = 3
 // triedFor is the timeout for one attempt. HAProxy retries a server that refuses connections three times, a second apart.
 const triedFor = 6 * time.Second
 
-// outside tests the endpoint of an external load balancer from each of the given nodes that responds.
-func (o *Observer) outside(ctx context.Context, out *observe.Observation, shared *pki.Shared,
+// testEndpoint tests the endpoint of an external load balancer from each of the given nodes that responds.
+func (o *Observer) testEndpoint(ctx context.Context, out *observe.Observation, shared *pki.Shared,
 	ids []model.HostID) map[model.HostID]observe.Tried {
 	if out.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer {
 		return nil
@@ -46,7 +46,7 @@ func (o *Observer) outside(ctx context.Context, out *observe.Observation, shared
 	for i, id := range ids {
 		got[i].Err = errors.New("its host does not respond")
 		h, to := o.Hosts[id], out.Goal.Want.Hosts[id]
-		if f, seen := out.Facts[id]; h == nil || !seen || f.Err != nil || out.Silent[id] || !to.Roles.Node() {
+		if f, seen := out.Facts[id]; h == nil || !seen || f.Err != nil || out.Pending[id] || !to.Roles.Node() {
 			continue
 		}
 		wg.Go(func() {
@@ -129,17 +129,17 @@ func tryAt(ctx context.Context, h host.Host, g *goal.Goal, roots *x509.CertPool,
 
 // notConnected classifies a failed connection by sshd's message, which quotes the operating system's error (OpenSSH, channels.c).
 func notConnected(ctx context.Context, err error) observe.Tried {
-	said := func(some ...string) bool {
+	mentions := func(some ...string) bool {
 		return slices.ContainsFunc(some, func(s string) bool { return strings.Contains(strings.ToLower(err.Error()), s) })
 	}
 	switch {
-	case said("refused"):
+	case mentions("refused"):
 		return observe.Tried{Why: "refuses connections: it has no backends or is not running"}
-	case said("name or service not known", "name resolution", "no address associated", "unknown host"):
+	case mentions("name or service not known", "name resolution", "no address associated", "unknown host"):
 		return observe.Tried{Silent: true, Why: observe.Unresolved}
-	case errors.Is(ctx.Err(), context.DeadlineExceeded) || said("timed out"):
+	case errors.Is(ctx.Err(), context.DeadlineExceeded) || mentions("timed out"):
 		return observe.Tried{Silent: true, Why: fmt.Sprintf("does not respond within %v", triedFor)}
-	case said("no route to host", "unreachable"):
+	case mentions("no route to host", "unreachable"):
 		return observe.Tried{Silent: true, Why: "is unreachable: there is no route to its address"}
 	}
 	return observe.Tried{Err: err}

@@ -14,8 +14,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// ways records a host's route to the API servers, its API server's route to etcd, and the backends of its load balancers.
-func (o *Observation) ways(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) {
+// noteRoutes records a host's route to the API servers, its API server's route to etcd, and the backends of its load balancers.
+func (o *Observation) noteRoutes(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) {
 	h.Via, h.EtcdVia = model.Is(model.Route{}), model.Is(model.Route{})
 	h.Backends, h.EtcdBackends = model.Is(model.HostSet{}), model.Is(model.HostSet{})
 	h.VIPHeld, h.Router = model.Is(false), model.Is(false)
@@ -39,13 +39,13 @@ func (o *Observation) ways(h *model.Host, g *goal.Goal, id model.HostID, f inspe
 		}
 	}
 	if h.Runs(model.Kubelet) {
-		h.Via = o.apiWay(g, id, f)
+		h.Via = o.apiRoute(g, id, f)
 	}
 }
 
-// apiWay returns the kubelet's route, from what the name in its kubeconfig resolves to on that host, unless its connections show that it
+// apiRoute returns the kubelet's route, from what the name in its kubeconfig resolves to on that host, unless its connections show that it
 // uses something else.
-func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f inspect.Facts) model.Known[model.Route] {
+func (o *Observation) apiRoute(g *goal.Goal, id model.HostID, f inspect.Facts) model.Known[model.Route] {
 	u, err := url.Parse(f.Server)
 	if err != nil || u.Host == "" {
 		return model.Unknown[model.Route]("the kubelet's kubeconfig specifies no server")
@@ -73,12 +73,12 @@ func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f inspect.Facts) mod
 		at = lists.Map(at, g.Readdressed)
 	}
 	switch {
-	case len(at) == 1 && slices.Contains(o.virtual(g), at[0]):
+	case len(at) == 1 && slices.Contains(o.virtualIPs(g), at[0]):
 		return model.Is(model.Route{Kind: model.SharedAddress})
 	case len(at) == 1 && f.Has(at[0]) && own && !proxied(g, id, f):
 		return model.Is(model.Route{Kind: model.OwnServer})
 	case len(at) == 1 && f.Has(at[0]) && (inspect.Loopback(at[0]) || g.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer):
-		return model.Is(o.localWay(g, id, f))
+		return model.Is(o.localRoute(g, id, f))
 	case len(at) == 1 && own && g.IsLost(at[0]):
 		return model.Is(model.Route{Kind: model.FixedServer, Backends: model.SetOf(model.HostID(at[0]))})
 	case len(at) == 1:
@@ -105,9 +105,9 @@ func (o *Observation) apiWay(g *goal.Goal, id model.HostID, f inspect.Facts) mod
 	return model.Is(w)
 }
 
-// localWay returns the route through a load balancer on the host itself. With the kind external, that is an unmanaged one, unless
+// localRoute returns the route through a load balancer on the host itself. With the kind external, that is an unmanaged one, unless
 // quorate's is still there from an earlier kind.
-func (o *Observation) localWay(g *goal.Goal, id model.HostID, f inspect.Facts) model.Route {
+func (o *Observation) localRoute(g *goal.Goal, id model.HostID, f inspect.Facts) model.Route {
 	present := func(v model.Component) bool { return f.Services[v].Installed || f.Services[v].PID != 0 }
 	if g.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer || slices.ContainsFunc(model.LocalLBs, present) ||
 		g.ResolvesTo(f.HostsBlock) == model.LocalBalancer {
@@ -131,9 +131,9 @@ func proxied(g *goal.Goal, id model.HostID, f inspect.Facts) bool {
 	return !g.Host(id).Node.ControlPlane && !f.Services[model.APIServer].Installed && (g.Base.Local() || f.Up(model.Balancer) || nginx)
 }
 
-// virtual returns the virtual IPs of the cluster's load balancers: the one in the file, and any that a Keepalived or quorate-lb still has
-// configured.
-func (o *Observation) virtual(g *goal.Goal) (out []string) {
+// virtualIPs returns the virtual IPs of the cluster's load balancers: the one in the file, and any that a Keepalived or quorate-lb still
+// has configured.
+func (o *Observation) virtualIPs(g *goal.Goal) (out []string) {
 	if vip := g.File.Spec.VIPAddress(); vip != "" {
 		out = append(out, vip)
 	}
@@ -155,10 +155,10 @@ func (o *Observation) balances(g *goal.Goal, id model.HostID) bool {
 	return left && slices.Contains(d.Roles, spec.RoleLoadBalancer)
 }
 
-// held records on each candidate for the virtual IP whether any of them holds it. None is expected to while no API server responds. A
-// host that was not observed may hold it.
-func (o *Observation) held(g *goal.Goal, c *model.Cluster) {
-	all := o.virtual(g)
+// noteVIPHeld records on each candidate for the virtual IP whether any of them holds it. None is expected to while no API server responds.
+// A host that was not observed may hold it.
+func (o *Observation) noteVIPHeld(g *goal.Goal, c *model.Cluster) {
+	all := o.virtualIPs(g)
 	if len(all) == 0 {
 		return
 	}

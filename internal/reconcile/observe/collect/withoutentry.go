@@ -33,19 +33,19 @@ func tryFrom(ctx context.Context, o *observe.Observation, h host.Host, id model.
 	if o.Goal.ResolvesTo(f.HostsBlock) == model.NoRoute {
 		return tryAt(ctx, h, o.Goal, roots, o.Goal.File.Spec.ControlPlaneEndpoint) // the host resolves the name itself
 	}
-	t := tryPast(ctx, o, h, id, roots)
+	t := tryWithoutEntry(ctx, o, h, id, roots)
 	t.Past = true
 	return t
 }
 
-// tryPast determines what the endpoint's name will resolve to without quorate's entry in the hosts file, and tests that.
-func tryPast(ctx context.Context, o *observe.Observation, h host.Host, id model.HostID, roots *x509.CertPool) observe.Tried {
+// tryWithoutEntry determines what the endpoint's name will resolve to without quorate's entry in the hosts file, and tests that.
+func tryWithoutEntry(ctx context.Context, o *observe.Observation, h host.Host, id model.HostID, roots *x509.CertPool) observe.Tried {
 	g, f := o.Goal, o.Facts[id]
 	if was := f.OtherEndpoint(g); was != "" {
 		return observe.Tried{Why: "would replace " + was + " while the load balancer kind also changes, and only one of these can change at a " +
 			"time: keep the previous controlPlaneEndpoint, apply, and then change it"}
 	}
-	at, err := leadsPast(ctx, h, g, id)
+	at, err := resolveWithoutEntry(ctx, h, g, id)
 	switch {
 	case err != nil:
 		return observe.Tried{Err: fmt.Errorf("could not determine what its name resolves to without quorate's entry in /etc/hosts: %w", err)}
@@ -54,7 +54,7 @@ func tryPast(ctx context.Context, o *observe.Observation, h host.Host, id model.
 	}
 	_, vip := topology.ResolvedTo(f.HostsBlock, g.File.EndpointHost(), g.File.Spec.VIPAddress())
 	for _, a := range at {
-		if why := still(o, id, a.String(), vip); why != "" {
+		if why := describeOwnLB(o, id, a.String(), vip); why != "" {
 			return observe.Tried{Why: "would resolve to " + why + " through DNS or /etc/hosts once quorate's entry is removed"}
 		}
 	}
@@ -74,8 +74,8 @@ func tryPast(ctx context.Context, o *observe.Observation, h host.Host, id model.
 	return first
 }
 
-// leadsPast resolves the endpoint's name on a host, using the hosts file that it will have after the change.
-func leadsPast(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID) (at []netip.Addr, err error) {
+// resolveWithoutEntry resolves the endpoint's name on a host, using the hosts file that it will have after the change.
+func resolveWithoutEntry(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID) (at []netip.Addr, err error) {
 	ctx, cancel := context.WithTimeout(ctx, triedFor)
 	defer cancel()
 	old, err := h.ReadFile(ctx, goal.HostsPath)
@@ -99,8 +99,8 @@ func leadsPast(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID) 
 	return at, nil
 }
 
-// still describes an address that belongs to one of quorate's load balancers, which are being removed. It returns "" for any other.
-func still(o *observe.Observation, id model.HostID, address, vip string) string {
+// describeOwnLB describes an address that belongs to one of quorate's load balancers, which are being removed. It returns "" for any other.
+func describeOwnLB(o *observe.Observation, id model.HostID, address, vip string) string {
 	f := o.Facts[id]
 	switch {
 	case f.Has(address):
@@ -111,8 +111,8 @@ func still(o *observe.Observation, id model.HostID, address, vip string) string 
 	_, port, _ := net.SplitHostPort(o.Goal.File.Spec.ControlPlaneEndpoint)
 	for other, h := range o.Goal.Hosts {
 		f := o.Facts[other]
-		door := f.Up(model.Nginx) || f.Up(model.Balancer) || f.Up(model.HAProxy)
-		if h.Node.Address == address && door && port != o.Goal.Layout.APIServer.Port {
+		hasLB := f.Up(model.Nginx) || f.Up(model.Balancer) || f.Up(model.HAProxy)
+		if h.Node.Address == address && hasLB && port != o.Goal.Layout.APIServer.Port {
 			return fmt.Sprintf("quorate's load balancer on %s (%s)", other, net.JoinHostPort(address, port))
 		}
 	}

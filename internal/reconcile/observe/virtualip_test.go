@@ -12,13 +12,13 @@ import (
 )
 
 // quorate does not take over a virtual IP that something else holds.
-func TestVirtualAddressOfOthers(t *testing.T) {
+func TestUnmanagedVirtualIP(t *testing.T) {
 	o := observetest.Three(t)
 	o.File.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.BuiltinBalancer, VIP: &spec.VIP{Address: "192.0.2.100/24",
 		VRID: 100, AdvertMilliseconds: 200}}
 	g := o.Goal(t)
 	f := inspect.Facts{Addresses: []string{"192.0.2.11", "192.0.2.100"}}
-	if why := heldByOthers(g, g.Hosts["cp1"], f); !strings.Contains(why, "already has the virtual IP 192.0.2.100") {
+	if why := unmanagedVIP(g, g.Hosts["cp1"], f); !strings.Contains(why, "already has the virtual IP 192.0.2.100") {
 		t.Errorf("held by others: %q", why)
 	}
 	for name, seen := range map[string]map[model.Component]service.State{
@@ -26,7 +26,7 @@ func TestVirtualAddressOfOthers(t *testing.T) {
 		"a retired Keepalived": {model.Keepalived: {PID: 7}},
 	} {
 		f.Services = seen
-		if why := heldByOthers(g, g.Hosts["cp1"], f); why != "" {
+		if why := unmanagedVIP(g, g.Hosts["cp1"], f); why != "" {
 			t.Errorf("held by %s: %q", name, why)
 		}
 	}

@@ -32,23 +32,23 @@ const workerPatience = 4 * time.Second
 // ReportSlowAfter is how long the first observation waits before it reports which hosts are slow.
 const ReportSlowAfter = 5 * time.Second
 
-// seekEvery is the pause between attempts to reach an unreachable host.
-const seekEvery = 2 * time.Second
+// retryEvery is the pause between attempts to reach an unreachable host.
+const retryEvery = 2 * time.Second
 
 // probe inspects hosts in parallel, with at most one probe per host at a time, and waits for those that are not known to be unreachable.
-func (o *Observer) probe(ctx context.Context, frame *goal.Goal, ids []model.HostID, wait waiting) {
+func (o *Observer) probe(ctx context.Context, probeGoal *goal.Goal, ids []model.HostID, wait waiting) {
 	var fresh, overdue, others []chan struct{}
 	o.mu.Lock()
-	o.frame = frame
+	o.probeGoal = probeGoal
 	first := o.facts == nil
 	if first {
-		o.facts, o.looking, o.seeking = map[model.HostID]inspect.Facts{}, map[model.HostID]chan struct{}{}, map[model.HostID]bool{}
+		o.facts, o.probing, o.retrying = map[model.HostID]inspect.Facts{}, map[model.HostID]chan struct{}{}, map[model.HostID]bool{}
 	}
 	for _, id := range ids {
-		if o.Hosts[id] == nil || o.seeking[id] {
+		if o.Hosts[id] == nil || o.retrying[id] {
 			continue // not connected, or being retried in the background
 		}
-		end, busy := o.looking[id]
+		end, busy := o.probing[id]
 		if busy {
 			overdue = append(overdue, end)
 			continue
@@ -56,7 +56,7 @@ func (o *Observer) probe(ctx context.Context, frame *goal.Goal, ids []model.Host
 		if wait.all > 0 {
 			wait.all = max(wait.all, o.usual(id))
 		}
-		if end := o.ask(ctx, frame, id); wait.workers > 0 && o.harmless(id) {
+		if end := o.startProbe(ctx, probeGoal, id); wait.workers > 0 && o.harmless(id) {
 			others = append(others, end)
 		} else {
 			fresh = append(fresh, end)
@@ -77,7 +77,7 @@ func (o *Observer) probe(ctx context.Context, frame *goal.Goal, ids []model.Host
 		done = time.After(wait.all)
 	}
 	if first && done == nil && o.Waits != nil && !await(fresh, time.After(ReportSlowAfter)) {
-		if late, most := o.unanswered(); len(late) > 0 {
+		if late, most := o.pendingProbes(); len(late) > 0 {
 			o.Waits(late, most)
 		}
 	}
@@ -105,11 +105,11 @@ func await(ends []chan struct{}, done <-chan time.Time) bool {
 	return true
 }
 
-// unanswered returns the hosts whose probes are still running, sorted, and their timeout.
-func (o *Observer) unanswered() ([]model.HostID, time.Duration) {
+// pendingProbes returns the hosts whose probes are still running, sorted, and their timeout.
+func (o *Observer) pendingProbes() ([]model.HostID, time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return slices.Sorted(maps.Keys(o.looking)), inspect.Limit(o.slowest)
+	return slices.Sorted(maps.Keys(o.probing)), inspect.Limit(o.slowest)
 }
 
 // harmless reports whether losing a host cannot affect etcd or an API server: it is a worker, was previously observed to have neither,
@@ -136,29 +136,29 @@ func (o *Observer) warm(ctx context.Context, ids []model.HostID) {
 	}
 }
 
-// ask starts a probe of a host, and returns a channel that is closed when it ends. The caller must hold the mutex.
-func (o *Observer) ask(ctx context.Context, frame *goal.Goal, id model.HostID) chan struct{} {
+// startProbe starts a probe of a host, and returns a channel that is closed when it ends. The caller must hold the mutex.
+func (o *Observer) startProbe(ctx context.Context, probeGoal *goal.Goal, id model.HostID) chan struct{} {
 	end, h, limit := make(chan struct{}), o.Hosts[id], inspect.Limit(o.slowest)
-	o.looking[id] = end
+	o.probing[id] = end
 	go func() {
-		f := o.unlessOthersAreFaster(ctx, func(ctx context.Context) inspect.Facts { return inspect.Probe(ctx, h, frame, id, limit) })
+		f := o.unlessOthersAreFaster(ctx, func(ctx context.Context) inspect.Facts { return inspect.Probe(ctx, h, probeGoal, id, limit) })
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		delete(o.looking, id)
+		delete(o.probing, id)
 		close(end)
-		if o.seeking[id] {
+		if o.retrying[id] {
 			return // it has become unreachable, and is being retried
 		}
 		o.note(id, f)
-		if silent(f.Err) && ctx.Err() == nil {
-			o.seek(ctx, h, frame, id)
+		if unresponsive(f.Err) && ctx.Err() == nil {
+			o.retry(ctx, h, probeGoal, id)
 		}
 	}()
 	return end
 }
 
 // unlessOthersAreFaster cancels a probe after inspect.Timeout if control plane nodes have responded by then, and were fast.
-func (o *Observer) unlessOthersAreFaster(ctx context.Context, look func(context.Context) inspect.Facts) inspect.Facts {
+func (o *Observer) unlessOthersAreFaster(ctx context.Context, probe func(context.Context) inspect.Facts) inspect.Facts {
 	own, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	defer time.AfterFunc(inspect.Timeout, func() {
@@ -168,7 +168,7 @@ func (o *Observer) unlessOthersAreFaster(ctx context.Context, look func(context.
 			giveUp()
 		}
 	}).Stop()
-	f := look(own)
+	f := probe(own)
 	if f.Err != nil && own.Err() != nil && ctx.Err() == nil {
 		sudo := errors.Is(f.Err, host.ErrSlowSudo)
 		f.Err = fmt.Errorf("no response within %s: %w", inspect.Timeout, context.DeadlineExceeded)
@@ -179,32 +179,33 @@ func (o *Observer) unlessOthersAreFaster(ctx context.Context, look func(context.
 	return f
 }
 
-// silent reports whether a host did not respond at all. One that rejects the login is not retried, because that could trigger a lockout.
-func silent(err error) bool {
+// unresponsive reports whether a host did not respond at all. One that rejects the login is not retried, because that could trigger a
+// lockout.
+func unresponsive(err error) bool {
 	return errors.Is(err, host.ErrUnreachable) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// seek retries a host in the background until it responds or ctx ends. The caller must hold the mutex.
-func (o *Observer) seek(ctx context.Context, h host.Host, frame *goal.Goal, id model.HostID) {
-	o.seeking[id] = true
+// retry retries a host in the background until it responds or ctx ends. The caller must hold the mutex.
+func (o *Observer) retry(ctx context.Context, h host.Host, probeGoal *goal.Goal, id model.HostID) {
+	o.retrying[id] = true
 	limit := inspect.Limit(o.slowest)
 	go func() {
 		for {
 			select {
 			case <-ctx.Done():
-			case <-time.After(seekEvery):
+			case <-time.After(retryEvery):
 			}
-			f := inspect.Probe(ctx, h, frame, id, limit)
+			f := inspect.Probe(ctx, h, probeGoal, id, limit)
 			o.mu.Lock()
 			if ctx.Err() != nil {
 				// The next observation probes the host itself.
-				delete(o.seeking, id)
+				delete(o.retrying, id)
 				o.mu.Unlock()
 				return
 			}
 			o.note(id, f)
-			if !silent(f.Err) {
-				delete(o.seeking, id)
+			if !unresponsive(f.Err) {
+				delete(o.retrying, id)
 				o.mu.Unlock()
 				return
 			}
@@ -229,12 +230,12 @@ func (o *Observer) note(id model.HostID, f inspect.Facts) {
 func (o *Observer) Disconnected(ctx context.Context, id model.HostID, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.Hosts[id] == nil || o.facts == nil || o.seeking[id] {
+	if o.Hosts[id] == nil || o.facts == nil || o.retrying[id] {
 		return
 	}
 	o.note(id, inspect.Facts{Err: err})
-	if _, busy := o.looking[id]; !busy {
-		o.ask(ctx, o.frame, id)
+	if _, busy := o.probing[id]; !busy {
+		o.startProbe(ctx, o.probeGoal, id)
 	}
 }
 
@@ -242,5 +243,5 @@ func (o *Observer) Disconnected(ctx context.Context, id model.HostID, err error)
 func (o *Observer) Reconnecting(id model.HostID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.seeking[id]
+	return o.retrying[id]
 }

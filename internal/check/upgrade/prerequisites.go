@@ -24,8 +24,8 @@ const (
 // oldestContainerd is the oldest containerd version that its project recommends for each Kubernetes minor version.
 var oldestContainerd = map[int]string{35: "1.7.28", 36: "2.2.0", 37: "2.3.0"}
 
-// below checks what the new version depends on: the etcd version and free disk space.
-func (l *checker) below() {
+// prerequisites checks what the new version depends on: the etcd version and free disk space.
+func (l *checker) prerequisites() {
 	const unpin = "remove etcd from artifacts.versions to upgrade it too"
 	isPod := slices.ContainsFunc(l.ob.Goal.IDs(), func(id model.HostID) bool { return l.ob.Goal.Want.Hosts[id].Components[model.Etcd].Pod })
 	switch {

@@ -41,10 +41,10 @@ type Observer struct {
 	facts map[model.HostID]inspect.Facts
 	// slowest is the longest response time of a control plane node.
 	slowest time.Duration
-	// looking holds the probes in progress, and seeking the unreachable hosts that are being retried in the background.
-	looking map[model.HostID]chan struct{}
-	seeking map[model.HostID]bool
-	frame   *goal.Goal // the goal that the last probes were based on
+	// probing holds the probes in progress, and retrying the unreachable hosts that are being retried in the background.
+	probing   map[model.HostID]chan struct{}
+	retrying  map[model.HostID]bool
+	probeGoal *goal.Goal // the goal that the last probes were based on
 	// orphans are all hosts that etcd or the API has listed so far. They stay in later observations, so that their removal can be
 	// verified.
 	orphans   map[model.HostID]string
@@ -75,13 +75,13 @@ func (o *Observer) Observe(ctx context.Context, only ...model.HostID) (*observe.
 	if len(only) == 0 {
 		wait.all = 0
 	}
-	out, err := o.look(ctx, ids, wait)
+	out, err := o.observeOnce(ctx, ids, wait)
 	if err != nil {
 		return nil, err
 	}
 	if len(only) == 0 {
 		if again := lists.Set(append(out.Late(), o.mistakenForAdopted(out.Goal)...)); len(again) > 0 {
-			if out, err = o.look(ctx, again, wait); err != nil {
+			if out, err = o.observeOnce(ctx, again, wait); err != nil {
 				return nil, err
 			}
 		}
@@ -89,7 +89,7 @@ func (o *Observer) Observe(ctx context.Context, only ...model.HostID) (*observe.
 		if out.API.Err != nil {
 			left = out.Etcd.Orphans(o.File)
 		}
-		if o.meet(left) {
+		if o.connectDeparted(left) {
 			o.mu.Lock()
 			o.tried = nil // this still counts as the first observation, which tries more often
 			o.mu.Unlock()
@@ -104,7 +104,7 @@ func (o *Observer) Observe(ctx context.Context, only ...model.HostID) (*observe.
 func (o *Observer) mistakenForAdopted(g *goal.Goal) []model.HostID {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return lists.Where(g.IDs(), func(id model.HostID) bool { return o.frame.Hosts[id].Origin.Found() && !g.Hosts[id].Origin.Found() })
+	return lists.Where(g.IDs(), func(id model.HostID) bool { return o.probeGoal.Hosts[id].Origin.Found() && !g.Hosts[id].Origin.Found() })
 }
 
 // Glance observes all hosts while steps are running. With hurry, it waits only briefly for any host; otherwise it limits only the wait
@@ -114,21 +114,22 @@ func (o *Observer) Glance(ctx context.Context, hurry bool) (*observe.Observation
 	if hurry {
 		wait = waiting{all: patience}
 	}
-	return o.look(ctx, slices.Collect(maps.Keys(o.Hosts)), wait)
+	return o.observeOnce(ctx, slices.Collect(maps.Keys(o.Hosts)), wait)
 }
 
 // QueryServers queries only etcd and an API server, and reuses the previous facts about the hosts.
 func (o *Observer) QueryServers(ctx context.Context) (*observe.Observation, error) {
-	return o.look(ctx, nil, waiting{all: patience})
+	return o.observeOnce(ctx, nil, waiting{all: patience})
 }
 
-// look makes an observation in two passes: it gathers facts and computes the goal from them, and then assembles them against that goal.
-func (o *Observer) look(ctx context.Context, ids []model.HostID, wait waiting) (*observe.Observation, error) {
+// observeOnce makes an observation in two passes: it gathers facts and computes the goal from them, and then assembles them against that
+// goal.
+func (o *Observer) observeOnce(ctx context.Context, ids []model.HostID, wait waiting) (*observe.Observation, error) {
 	out, err := o.gather(ctx, ids, wait)
 	if err != nil {
 		return nil, err
 	}
-	if lost := out.MayReturnStale(); o.learn(out.API) && !out.Goal.SamePodCIDRs(o.traits()) || len(lost) > 0 {
+	if lost := out.MayReturnStale(); o.recordNodes(out.API) && !out.Goal.SamePodCIDRs(o.traits()) || len(lost) > 0 {
 		if out.Goal, err = o.goal(lost...); err != nil {
 			return nil, err
 		}
@@ -140,20 +141,20 @@ func (o *Observer) look(ctx context.Context, ids []model.HostID, wait waiting) (
 // gather queries the hosts, and then etcd and an API server. The goal, as far as it is known, determines what to query.
 func (o *Observer) gather(ctx context.Context, ids []model.HostID, wait waiting) (*observe.Observation, error) {
 	o.warm(ctx, ids)
-	frame, err := o.goal()
+	probeGoal, err := o.goal()
 	if err != nil {
 		return nil, err
 	}
-	o.probe(ctx, frame, ids, wait)
+	o.probe(ctx, probeGoal, ids, wait)
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	out := &observe.Observation{}
 	o.mu.Lock()
-	observe.Verify(frame, o.facts, o.former)
-	out.Facts, out.Silent = maps.Clone(o.facts), map[model.HostID]bool{}
-	for id := range o.looking {
-		out.Silent[id] = true
+	observe.Verify(probeGoal, o.facts, o.former)
+	out.Facts, out.Pending = maps.Clone(o.facts), map[model.HostID]bool{}
+	for id := range o.probing {
+		out.Pending[id] = true
 	}
 	o.mu.Unlock()
 	if out.Goal, err = o.goal(); err != nil {
@@ -161,11 +162,11 @@ func (o *Observer) gather(ctx context.Context, ids []model.HostID, wait waiting)
 	}
 	out.Supersede()
 	keys := o.keys(ctx, out)
-	o.elsewhere(ctx, out, keys.Shared)
+	o.queryUnmanagedEtcd(ctx, out, keys.Shared)
 	var wg sync.WaitGroup
-	wg.Go(func() { out.Tried = o.outside(ctx, out, keys.Shared, ids) })
-	wg.Go(func() { out.Etcd = o.askEtcd(ctx, out, keys.Shared, wait != waiting{}) })
-	wg.Go(func() { out.API = o.askAPI(ctx, out, keys.Shared) })
+	wg.Go(func() { out.Tried = o.testEndpoint(ctx, out, keys.Shared, ids) })
+	wg.Go(func() { out.Etcd = o.queryEtcd(ctx, out, keys.Shared, wait != waiting{}) })
+	wg.Go(func() { out.API = o.queryAPI(ctx, out, keys.Shared) })
 	wg.Wait()
 	if keys.Shared == nil && keys.Err != nil {
 		out.Etcd.Err = fmt.Errorf("etcd cannot be queried without the cluster's keys: %w", keys.Err)
@@ -173,9 +174,9 @@ func (o *Observer) gather(ctx context.Context, ids []model.HostID, wait waiting)
 	out.HideLost()
 	out.Identify(o.addressesOf(out.API))
 	out.MoveChecks = o.checkMoves(ctx, out, keys.Shared)
-	o.join(out.Etcd)
+	o.recordMembers(out.Etcd)
 	out.Searches = o.staleAddresses(ctx, out, ids)
-	o.recall(out)
+	o.addOrphans(out)
 	return out, nil
 }
 
@@ -188,7 +189,7 @@ func (o *Observer) keys(ctx context.Context, out *observe.Observation) observe.K
 	if shared == nil {
 		return keys
 	}
-	v := o.askAPI(ctx, out, shared)
+	v := o.queryAPI(ctx, out, shared)
 	if v.Err != nil || !slices.ContainsFunc(v.Masters, func(id model.HostID) bool { _, has := keys.Claimed[id]; return has }) {
 		return keys
 	}
@@ -222,8 +223,8 @@ func (o *Observer) addressesOf(v observe.APIView) map[string]model.HostID {
 	return known
 }
 
-// join records the members in etcd's member list.
-func (o *Observer) join(v observe.EtcdView) {
+// recordMembers records the members in etcd's member list.
+func (o *Observer) recordMembers(v observe.EtcdView) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for id := range v.Members {
@@ -234,8 +235,8 @@ func (o *Observer) join(v observe.EtcdView) {
 	}
 }
 
-// recall adds the orphans to an observation.
-func (o *Observer) recall(out *observe.Observation) {
+// addOrphans adds the orphans to an observation.
+func (o *Observer) addOrphans(out *observe.Observation) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.orphans == nil {
@@ -254,9 +255,9 @@ func (o *Observer) recall(out *observe.Observation) {
 	}
 }
 
-// meet connects to hosts that were removed from the file, and reports whether any are new. It must not be called while steps run, because
-// they read the map of hosts.
-func (o *Observer) meet(departed []kubeapi.Departed) (more bool) {
+// connectDeparted connects to hosts that were removed from the file, and reports whether any are new. It must not be called while steps
+// run, because they read the map of hosts.
+func (o *Observer) connectDeparted(departed []kubeapi.Departed) (more bool) {
 	for _, d := range departed {
 		id := model.HostID(d.Name)
 		if o.Hosts[id] == nil && o.Connect != nil {

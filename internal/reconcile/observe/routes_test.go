@@ -15,7 +15,7 @@ import (
 var leftBalancer = []kubeapi.Departed{{Name: "lb1", Roles: []string{spec.RoleLoadBalancer}}}
 
 // cp1 to cp3 are at 192.0.2.1 to 3. cp2 currently holds .9, and no host holds .8.
-func TestWays(t *testing.T) {
+func TestRoutes(t *testing.T) {
 	g := observetest.Three(t).Goal(t)
 	runs := map[model.Component]service.State{model.APIServer: {Up: true}}
 	o := &Observation{Goal: g, Facts: map[model.HostID]inspect.Facts{
@@ -55,11 +55,11 @@ func TestWays(t *testing.T) {
 	} {
 		f := o.Facts["cp1"]
 		f.Server, f.Resolved, f.Peers = at.server, at.resolved, at.peers
-		if got := o.apiWay(g, "cp1", f); !got.Is(at.want) {
+		if got := o.apiRoute(g, "cp1", f); !got.Is(at.want) {
 			t.Errorf("%s: %v, not %v", name, got, at.want)
 		}
 	}
-	if got := o.apiWay(g, "cp1", o.Facts["cp1"]); got.Known() || got.Why() == "" {
+	if got := o.apiRoute(g, "cp1", o.Facts["cp1"]); got.Known() || got.Why() == "" {
 		t.Errorf("of no kubeconfig it makes %v", got)
 	}
 
@@ -102,7 +102,7 @@ func TestHeld(t *testing.T) {
 		c.Put("cp1", server)
 		c.Put("lb1", balancer)
 		c.Put("w1", balancer) // it also claims to be one
-		o.held(g, &c)
+		o.noteVIPHeld(g, &c)
 		if lb, w := c.Hosts["lb1"], c.Hosts["w1"]; len(c.Serving()) != 1 || lb.Carries() != at.want || w.Carries() {
 			t.Errorf("%s: %v serve, lb1 carries the address: %v", name, c.Serving(), lb.Carries())
 		}

@@ -13,14 +13,14 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// elsewhere queries the health of the members of an unmanaged etcd. The probe cannot: they may require a client certificate, which their
-// hosts do not have.
-func (o *Observer) elsewhere(ctx context.Context, out *observe.Observation, shared *pki.Shared) {
+// queryUnmanagedEtcd queries the health of the members of an unmanaged etcd. The probe cannot: they may require a client certificate, which
+// their hosts do not have.
+func (o *Observer) queryUnmanagedEtcd(ctx context.Context, out *observe.Observation, shared *pki.Shared) {
 	ids := lists.Where(out.Goal.Queried, func(id model.HostID) bool {
 		f, seen := out.Facts[id]
 		return seen && f.Err == nil && o.Hosts[id] != nil
 	})
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	host.Each(ids, func(_ int, id model.HostID) {

@@ -15,7 +15,7 @@ import (
 )
 
 // Attack: a binary is modified on a host, to pass for the one that was installed.
-func TestChangedProgram(t *testing.T) {
+func TestChangedBinary(t *testing.T) {
 	const sum = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 	const other = "4355a46b19d348dc2f57c046f8ef63d4538ebb936000f3c9ee954a27460dd865"
 	at := layout.Systemd()
@@ -32,7 +32,7 @@ func TestChangedProgram(t *testing.T) {
 		return f
 	}
 	g := &goal.Goal{Layout: at}
-	as, changed := programs(g, want, seen(sum)), programs(g, want, seen(other))
+	as, changed := binariesState(g, want, seen(sum)), binariesState(g, want, seen(other))
 	if digest, known := changed.Get(); !known || as.Is(digest) || !strings.Contains(changed.Why(), "runc changed") || as.Why() != "" {
 		t.Errorf("as it was installed %v, changed %v", as, changed)
 	}
@@ -47,7 +47,7 @@ func TestOtherBuild(t *testing.T) {
 		binary := artifact.File{Name: name}
 		binary.SHA256 = "new"
 		seen := func(sum string) model.Known[string] {
-			return programs(g, &goal.Host{Binaries: map[string]artifact.File{at: binary}}, inspect.Facts{
+			return binariesState(g, &goal.Host{Binaries: map[string]artifact.File{at: binary}}, inspect.Facts{
 				Links: map[string]string{at: g.VersionLink(name)}, Stored: map[string]string{at: "/store/sha256/" + sum + "/" + name}})
 		}
 		if model.Differs(seen("old"), seen("new")) != differs || seen("new").Why() != "" {
@@ -58,18 +58,18 @@ func TestOtherBuild(t *testing.T) {
 
 // An uploaded binary counts as installed while its component still runs the previous one, because the component's own step switches the
 // symlink.
-func TestProgramBroughtBesideTheOld(t *testing.T) {
+func TestBinaryStagedBesideTheOld(t *testing.T) {
 	g := &goal.Goal{Layout: layout.Systemd()}
 	g.Artifacts.Versions.Kubernetes = "v1.36.3"
 	at, to := g.Layout.Binary("kubelet"), g.VersionLink("kubelet")
 	want := &goal.Host{Binaries: map[string]artifact.File{at: {Name: "kubelet"}}}
 	want.Services[model.Kubelet] = &service.Service{Version: "v1.36.3"}
 	old := map[string]string{at: strings.Replace(to, "v1.36.3", "v1.35.4", 1)}
-	moved := programs(g, want, inspect.Facts{Links: map[string]string{at: to}, Brought: []string{to}})
-	if got := programs(g, want, inspect.Facts{Links: old, Brought: []string{to}}); got != moved {
+	moved := binariesState(g, want, inspect.Facts{Links: map[string]string{at: to}, Brought: []string{to}})
+	if got := binariesState(g, want, inspect.Facts{Links: old, Brought: []string{to}}); got != moved {
 		t.Errorf("brought: %v, want %v", got, moved)
 	}
-	if got := programs(g, want, inspect.Facts{Links: old}); got == moved {
+	if got := binariesState(g, want, inspect.Facts{Links: old}); got == moved {
 		t.Error("a program that is not there counts as there")
 	}
 }

@@ -37,7 +37,7 @@ func observer(t *testing.T, cp3 hosttest.Handler) (o *Observer, last *hosttest.F
 }
 
 // An unreachable host is not waited for again, and rejoins when it responds.
-func TestSought(t *testing.T) {
+func TestUnreachableHostIsRetried(t *testing.T) {
 	var asked atomic.Int32
 	back, block := make(chan struct{}), make(chan struct{})
 	o, _ := observer(t, func(ctx context.Context, c host.Cmd, in []byte) (host.Result, error) {
@@ -125,13 +125,13 @@ func TestHurry(t *testing.T) {
 		<-end
 		return observetest.Answers()(ctx, c, in)
 	})
-	frame, err := goal.Build(o.File, o.Artifacts, nil)
+	probeGoal, err := goal.Build(o.File, o.Artifacts, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.probe(t.Context(), frame, []model.HostID{"cp3"}, waiting{all: time.Millisecond})
+	o.probe(t.Context(), probeGoal, []model.HostID{"cp3"}, waiting{all: time.Millisecond})
 	// If the host were waited for, the test would time out.
-	o.probe(t.Context(), frame, []model.HostID{"cp1", "cp3"}, waiting{all: time.Hour})
+	o.probe(t.Context(), probeGoal, []model.HostID{"cp1", "cp3"}, waiting{all: time.Hour})
 	ob, err := o.Glance(t.Context(), true)
 	if err != nil || !ob.Overdue("cp3") || ob.Overdue("cp1") || !ob.Have.Hosts["cp1"].Up() {
 		t.Errorf("%v: cp3 is silent, and cp1 is not", err)
@@ -152,7 +152,7 @@ func TestSlowWorker(t *testing.T) {
 		return observetest.Answers()(ctx, c, in)
 	}
 	o.Hosts["cp3"].(*hosttest.Fake).Handle(slow, "sh")
-	ob, err := o.look(t.Context(), []model.HostID{"cp1", "cp2", "cp3"}, waiting{workers: time.Millisecond})
+	ob, err := o.observeOnce(t.Context(), []model.HostID{"cp1", "cp2", "cp3"}, waiting{workers: time.Millisecond})
 	if err != nil || !ob.Overdue("cp3") || ob.Overdue("cp1") || ob.Overdue("cp2") {
 		t.Errorf("%v: cp3 is slow, and the others are not", err)
 	}
@@ -199,7 +199,7 @@ func TestWaits(t *testing.T) {
 		}
 		cancel()
 		synctest.Wait()
-		time.Sleep(seekEvery) // let the retry loop end
+		time.Sleep(retryEvery) // let the retry loop end
 	})
 }
 
@@ -208,9 +208,9 @@ func TestGhostsAreSeenToGo(t *testing.T) {
 	o, _ := observer(t, nil)
 	first := &observe.Observation{Facts: map[model.HostID]inspect.Facts{},
 		API: observe.APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"old7": {}}}}
-	o.recall(first)
+	o.addOrphans(first)
 	later := &observe.Observation{Facts: map[model.HostID]inspect.Facts{}}
-	o.recall(later)
+	o.addOrphans(later)
 	if _, there := later.Facts["old7"]; !there {
 		t.Fatal("it is forgotten: nobody can say that its node is deleted")
 	}
