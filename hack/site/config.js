@@ -9,7 +9,8 @@ export default {
   base: process.env.SITE_BASE || '/',
   outDir: '../../bin/site',
   head: [['link', { rel: 'icon', href: 'data:,' }]],
-  markdown: { anchor: { slugify }, attrs: { disable: true } },
+  markdown: { anchor: { slugify }, attrs: { disable: true }, linkify: false },
+  vite: { build: { chunkSizeWarningLimit: 2000 } }, // the search index, which loads on demand
   themeConfig: {
     sidebar,
     nav: [
