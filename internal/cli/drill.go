@@ -139,7 +139,8 @@ func (s *session) drills(cmd *cobra.Command, f form, r *drill.Runner, chosen dri
 	if w.close(); len(report.Drills) == 0 {
 		return err
 	}
-	return cmp.Or(err, to.show(cmd, f, report, nil))
+	showErr := to.show(cmd, f, report, nil) // even after a failure
+	return cmp.Or(err, showErr)
 }
 
 func drillUndoCommand() *cobra.Command {
@@ -153,6 +154,9 @@ func drillUndoCommand() *cobra.Command {
 			return err
 		}
 		text := cmp.Or(strings.Join(did, "\n"), "found nothing left by a drill") + "\n"
-		return cmp.Or(f.print(cmd, text, "undone", map[string]any{"did": append([]string{}, did...)}), err)
+		if err := f.print(cmd, text, "undone", map[string]any{"did": append([]string{}, did...)}); err != nil {
+			return err
+		}
+		return err
 	})
 }

@@ -36,7 +36,10 @@ func (c *Client) SaveFile(ctx context.Context, file string) (s Snapshot, err err
 		w := &flushing{file: f, report: func(done int64) { host.ReportProgress(ctx, done, max(done, st.DBSize)) }}
 		if _, err := c.Snapshot(ctx, w); errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 			return fmt.Errorf("%w; the partial file was deleted: free up space, or choose another directory", err)
-		} else if err := cmp.Or(err, f.Sync()); err != nil {
+		} else if err != nil {
+			return err
+		}
+		if err := f.Sync(); err != nil {
 			return err
 		}
 		if s, err = CheckSnapshotFile(f.Name()); err == nil && s.Problem != "" {

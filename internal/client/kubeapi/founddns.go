@@ -35,7 +35,9 @@ type FoundDNS struct {
 func ReadDNS(get func(path string, into runtime.Object) error) (is FoundDNS, err error) {
 	var d appsv1.Deployment
 	var m corev1.ConfigMap
-	if err = cmp.Or(get(dnsPath, &d), get(corefilePath, &m)); errors.Is(err, fs.ErrNotExist) {
+	deploymentErr := get(dnsPath, &d)
+	corefileErr := get(corefilePath, &m)
+	if err = cmp.Or(deploymentErr, corefileErr); errors.Is(err, fs.ErrNotExist) {
 		return is, nil
 	}
 	for _, c := range d.Spec.Template.Spec.Containers {

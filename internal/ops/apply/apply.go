@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -156,7 +155,9 @@ func (c *Change) applyTargets(ctx context.Context) error {
 	if len(c.Targets) == 0 {
 		err := c.op.Engine.Apply(ctx, c.plan)
 		if _, deferred := errors.AsType[engine.DeferredError](err); c.Then != nil && (err == nil || deferred) {
-			return cmp.Or(c.Then(ctx), err)
+			if err := c.Then(ctx); err != nil {
+				return err
+			}
 		}
 		return err
 	}

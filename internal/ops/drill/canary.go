@@ -69,8 +69,11 @@ func placeCanary(ctx context.Context, api *kubeapi.Client, sc *Setup, faults []F
 	if err == nil {
 		err = api.Apply(ctx, objects)
 	}
+	if err != nil {
+		return nil, err
+	}
 	var service corev1.Service
-	if err = cmp.Or(err, api.Read(ctx, "/api/v1"+system+"services/"+canaryName, nil, &service)); err != nil {
+	if err := api.Read(ctx, "/api/v1"+system+"services/"+canaryName, nil, &service); err != nil {
 		return nil, err
 	}
 	c.clusterIP, c.nodePort = service.Spec.ClusterIP, fmt.Sprint(service.Spec.Ports[0].NodePort)

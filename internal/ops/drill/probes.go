@@ -207,7 +207,10 @@ func (p *probes) routes(sc *Setup, api *kubeapi.Client, extra []Route) error {
 	}
 	inside := file.Spec.Network.APIService()
 	p.repeat(PodAPI, "kubernetes Service", p.to(inside.String(), config).Get("/api/v1/namespaces/default"))
-	return cmp.Or(err, p.podWatches(api, p.to(inside.String(), config), servers))
+	if err != nil {
+		return err
+	}
+	return p.podWatches(api, p.to(inside.String(), config), servers)
 }
 
 // workloads starts the canary's probes.

@@ -157,8 +157,8 @@ func (t *trial) prepare(ctx context.Context) error {
 		})
 	}
 	for _, f := range t.faults {
-		if f.Action == PowerOff {
-			err = cmp.Or(err, t.markOff(ctx, f.Host, t.From))
+		if err == nil && f.Action == PowerOff {
+			err = t.markOff(ctx, f.Host, t.From)
 		}
 	}
 	return cmp.Or(err, ctx.Err())

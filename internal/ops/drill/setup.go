@@ -99,7 +99,9 @@ func (r *Runner) Survey(ctx context.Context) (*Setup, error) {
 		sc.flaw(errors.New("no API server could be queried"))
 	} else {
 		sc.readLease = func(ctx context.Context, v model.Component) (Lease, error) { return leaseOf(ctx, api, v) }
-		sc.flaw(cmp.Or(sc.queryLeaders(ctx), sc.queryDNS(ctx, api)))
+		leadersErr := sc.queryLeaders(ctx)
+		dnsErr := sc.queryDNS(ctx, api) // does not depend on the leaders
+		sc.flaw(cmp.Or(leadersErr, dnsErr))
 	}
 	return sc, ctx.Err()
 }
