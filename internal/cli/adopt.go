@@ -160,11 +160,12 @@ func (a *adopting) deliver(cmd *cobra.Command, file []byte, r adopt.Report) erro
 		return a.form.print(cmd, "", "adopt", adoptDoc{string(file), r})
 	}
 	a.show(cmd, r)
-	return a.hand(cmd, file, slices.ContainsFunc(r.Certificates, func(c adopt.Certificate) bool { return time.Now().After(c.NotAfter) }))
+	expired := slices.ContainsFunc(r.Certificates, func(c adopt.Certificate) bool { return time.Now().After(c.NotAfter) })
+	return a.writeResult(cmd, file, expired)
 }
 
-// hand writes the cluster file to --output or stdout, and prints the next step.
-func (a *adopting) hand(cmd *cobra.Command, file []byte, expired bool) error {
+// writeResult writes the cluster file to --output or stdout, and prints the next step.
+func (a *adopting) writeResult(cmd *cobra.Command, file []byte, expired bool) error {
 	expect := "it should report nothing to do"
 	if expired {
 		expect = "it shows which of the expired certificates apply will renew"
@@ -188,11 +189,11 @@ func (a *adopting) write(cmd *cobra.Command, file []byte, expect string) error {
 	if err != nil {
 		return fmt.Errorf("write cluster file: %w", err)
 	}
-	says := "\nwrote " + a.file + "\n"
+	message := "\nwrote " + a.file + "\n"
 	if kept != "" {
-		says += "kept: " + kept + "\n"
+		message += "kept: " + kept + "\n"
 	}
-	_, err = fmt.Fprintf(cmd.ErrOrStderr(), "%snothing was changed on any host; next: quorate plan -f %s (%s)\n", says, a.file, expect)
+	_, err = fmt.Fprintf(cmd.ErrOrStderr(), "%snothing was changed on any host; next: quorate plan -f %s (%s)\n", message, a.file, expect)
 	return err
 }
 

@@ -47,7 +47,7 @@ func (a *adopting) units(cmd *cobra.Command, o adopt.Options, by adopt.UnitsErro
 	if a.form.json() {
 		return nil
 	}
-	return a.hand(cmd, file, found.Expired())
+	return a.writeResult(cmd, file, found.Expired())
 }
 
 // readCAKey reads the file that --ca-key names, if any.

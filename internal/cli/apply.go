@@ -27,7 +27,7 @@ func planCommand() *cobra.Command {
 	htmlFlag(cmd, &html, "the plan")
 	ignoreFlag(cmd, &op.IgnoreHostChecks)
 	ignoreUpgradeFlag(cmd, &op.IgnoreUpgradeChecks)
-	return withSession(cmd, named, func(s *session, f form) error {
+	return withSession(cmd, artifactNames, func(s *session, f form) error {
 		c, err := s.operation(op).Plan(cmd.Context())
 		if err != nil {
 			return err
@@ -62,7 +62,7 @@ func applyCommand() *cobra.Command {
 at any time: the next apply continues from the current state.`,
 		Args: cobra.NoArgs,
 	}
-	withSession(cmd, named, func(s *session, f form) error {
+	withSession(cmd, artifactNames, func(s *session, f form) error {
 		s.engine.DrainTime, s.engine.ForceDrain = drainTime, forceDrain
 		s.engine.KeepKeys(keepKeys)
 		c, err := s.operation(op).Plan(cmd.Context())
@@ -73,7 +73,7 @@ at any time: the next apply continues from the current state.`,
 			return err
 		}
 		if !c.Plan().Empty() {
-			if err := s.equipStops(cmd, c.Targets); err != nil {
+			if err := s.fetchForTargets(cmd, c.Targets); err != nil {
 				return err
 			}
 		}

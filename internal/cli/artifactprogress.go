@@ -15,15 +15,15 @@ import (
 // artifactView shows the progress of building and downloading artifacts. On a terminal it updates one line in place. Elsewhere it prints
 // a line when something starts or ends, and every progressEvery in between. It omits what is already in the store.
 type artifactView struct {
-	mu       sync.Mutex
-	screen   screen
-	versions artifact.Versions
-	of       int            // the number of parts: components and image sets
-	seen     []string       // the parts started so far
-	now      artifact.Event // the latest event of the current part; What is "" if there is none
-	at       time.Time      // when that event arrived
-	told     time.Time      // when the last plain line was written
-	stop     func()         // stops the redrawing; nil if there is none
+	mu        sync.Mutex
+	screen    screen
+	versions  artifact.Versions
+	of        int            // the number of parts: components and image sets
+	seen      []string       // the parts started so far
+	now       artifact.Event // the latest event of the current part; What is "" if there is none
+	at        time.Time      // when that event arrived
+	printedAt time.Time      // when the last plain line was written
+	stop      func()         // stops the redrawing; nil if there is none
 }
 
 // artifactProgress returns a view that shows events until it is closed.
@@ -68,8 +68,8 @@ func (v *artifactView) on(e artifact.Event) {
 	v.now, v.at = e, time.Now()
 	if v.screen.live {
 		v.screen.draw(v.frame)
-	} else if begins || time.Since(v.told) >= progressEvery {
-		v.told = time.Now()
+	} else if begins || time.Since(v.printedAt) >= progressEvery {
+		v.printedAt = time.Now()
 		v.write(v.line(time.Now()))
 	}
 }

@@ -29,7 +29,7 @@ func withTarget(cmd *cobra.Command, run func(t *target, f form, args []string) e
 }
 
 // withSession is like withTarget, and also opens a session with the cluster before it calls run.
-func withSession(cmd *cobra.Command, get getting, run func(*session, form) error) *cobra.Command {
+func withSession(cmd *cobra.Command, get artifactLoader, run func(*session, form) error) *cobra.Command {
 	return withTarget(cmd, func(t *target, f form, _ []string) error {
 		s, err := t.open(cmd, get)
 		if err != nil {
@@ -40,8 +40,8 @@ func withSession(cmd *cobra.Command, get getting, run func(*session, form) error
 	})
 }
 
-// withLook is like withSession, and also observes the cluster before it calls run.
-func withLook(cmd *cobra.Command, get getting, run func(*session, *observe.Observation, form) error) *cobra.Command {
+// withObservation is like withSession, and also observes the cluster before it calls run.
+func withObservation(cmd *cobra.Command, get artifactLoader, run func(*session, *observe.Observation, form) error) *cobra.Command {
 	return withSession(cmd, get, func(s *session, f form) error {
 		ob, err := s.engine.Observe(cmd.Context())
 		if err != nil {

@@ -120,11 +120,11 @@ do not need, then run quorate etcd defrag --compact.`,
 		if len(alarms) == 0 {
 			return f.print(cmd, "", "alarms", alarmsDoc(nil))
 		}
-		says, err := etcdadmin.MayDisarm(alarms, g.Seen.Etcd)
+		notes, err := etcdadmin.MayDisarm(alarms, g.Seen.Etcd)
 		if err != nil {
 			return err
 		}
-		for _, l := range says {
+		for _, l := range notes {
 			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", l)
 		}
 		if !yes {

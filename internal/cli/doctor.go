@@ -27,7 +27,7 @@ For a cluster that quorate did not create, first write a cluster file with quora
 		if _, err := os.Stat(t.file); len(args) > 0 || err != nil && cmd.Flags().NFlag() == 0 {
 			return subcommands(cmd, args)
 		}
-		s, ob, err := t.look(cmd, noArtifacts)
+		s, ob, err := t.observe(cmd, noArtifacts)
 		if err != nil {
 			return err
 		}

@@ -72,7 +72,7 @@ func leaveIdle(cmd *cobra.Command, t *target, wait time.Duration) (r lint.Report
 	if wait = wait.Truncate(time.Second); wait < time.Second || wait > mostIdle {
 		return r, usageError{fmt.Errorf("--idle: specify a duration between 1s and %v, such as 11m", mostIdle)}
 	}
-	s, ob, err := t.look(cmd, noArtifacts)
+	s, ob, err := t.observe(cmd, noArtifacts)
 	if err != nil {
 		return r, err
 	}

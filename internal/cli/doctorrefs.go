@@ -35,7 +35,7 @@ Exits with 1 if it finds a reference or could not check something, otherwise wit
 	}
 	cmd.Flags().BoolVar(&secrets, "secrets", false, "also search Secrets; their contents are not shown")
 	cmd.Flags().StringSliceVar(&gone, "gone", nil, "additional names and addresses of removed hosts")
-	return withLook(cmd, noArtifacts, func(s *session, ob *observe.Observation, f form) error {
+	return withObservation(cmd, noArtifacts, func(s *session, ob *observe.Observation, f form) error {
 		left := s.refs().Gone(ob)
 		for _, name := range gone {
 			left[strings.ToLower(name)] = strings.ToLower(name)

@@ -90,7 +90,7 @@ func (t *target) rehearse(cmd *cobra.Command, f form, job rehearse.Job, s *sessi
 		file, job.Living = s.file, s.engine.AnyAPI(cmd.Context(), job.Cluster.Seen)
 	}
 	job.Binaries = func(v artifact.Versions) ([]artifact.File, error) {
-		return t.programsHere(cmd, file, v, scratch.Programs)
+		return t.localBinaries(cmd, file, v, scratch.Binaries)
 	}
 	r, err := job.Run(cmd.Context())
 	if err != nil {
@@ -99,8 +99,8 @@ func (t *target) rehearse(cmd *cobra.Command, f form, job rehearse.Job, s *sessi
 	return f.verdict(cmd, r.Text(), "rehearsal", r, len(r.Problems) == 0)
 }
 
-// programsHere fetches the named binaries for this machine's architecture.
-func (t *target) programsHere(cmd *cobra.Command, file *spec.Cluster, v artifact.Versions, names []string) ([]artifact.File, error) {
+// localBinaries fetches the named binaries for this machine's architecture.
+func (t *target) localBinaries(cmd *cobra.Command, file *spec.Cluster, v artifact.Versions, names []string) ([]artifact.File, error) {
 	store, err := artifact.OpenStore("")
 	if err != nil {
 		return nil, err

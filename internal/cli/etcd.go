@@ -17,7 +17,7 @@ func etcdCommand() *cobra.Command {
 }
 
 func etcdStatusCommand() *cobra.Command {
-	return etcdLook("status", "Show every member: leader, database size, raft progress, and what is down",
+	return etcdReportCommand("status", "Show every member: leader, database size, raft progress, and what is down",
 		`Query each member directly; one that does not respond is shown as DOWN, with the reason.
 Exits with 0 if everything is healthy, and with 1 if something is down, an alarm is active,
 or etcd is unreachable.`,
@@ -25,7 +25,7 @@ or etcd is unreachable.`,
 }
 
 func etcdMembersCommand() *cobra.Command {
-	return etcdLook("members", "List members (quorum read)",
+	return etcdReportCommand("members", "List members (quorum read)",
 		`Show etcd's member list. Exits with 1 if no quorum confirmed the list, which may
 then be out of date.`,
 		func(e status.Etcd) (string, bool) {
@@ -36,13 +36,13 @@ then be out of date.`,
 		})
 }
 
-func etcdLook(name, short, long string, show func(status.Etcd) (text string, well bool)) *cobra.Command {
+func etcdReportCommand(name, short, long string, show func(status.Etcd) (text string, healthy bool)) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: name, Short: short, Long: long, Example: "  quorate etcd " + name + " -f prod.yaml", Args: cobra.NoArgs,
 	}
-	return withLook(cmd, noArtifacts, func(s *session, ob *observe.Observation, f form) error {
+	return withObservation(cmd, noArtifacts, func(s *session, ob *observe.Observation, f form) error {
 		e := status.EtcdOf(ob)
-		text, well := show(e)
-		return f.verdict(cmd, text, "etcd", e, well)
+		text, healthy := show(e)
+		return f.verdict(cmd, text, "etcd", e, healthy)
 	})
 }

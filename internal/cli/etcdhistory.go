@@ -31,7 +31,7 @@ Exits with 1 if nothing can be recovered, or if a host or a snapshot could not b
 		Example: "  quorate etcd history -f prod.yaml",
 		Args:    cobra.NoArgs,
 	}
-	return withLook(cmd, noArtifacts, func(s *session, ob *observe.Observation, f form) error {
+	return withObservation(cmd, noArtifacts, func(s *session, ob *observe.Observation, f form) error {
 		found := backup.OnHosts(cmd.Context(), s.hosts, ob)
 		out := hostedHistory{found.Spans(), append([]string{}, found.Problems...)}
 		text := history.SpansText(out.Spans)

@@ -29,22 +29,21 @@ func (t *target) fetcher(cmd *cobra.Command, file *spec.Cluster) fetch.Fetcher {
 	return f
 }
 
-// getting is a function that provides as much of a session's artifacts as its command needs.
-type getting func(*cobra.Command, *target, *spec.Cluster) (goal.Artifacts, error)
+// artifactLoader is a function that provides as much of a session's artifacts as its command needs.
+type artifactLoader func(*cobra.Command, *target, *spec.Cluster) (goal.Artifacts, error)
 
 // noArtifacts provides only the versions and secrets, for commands that observe but do not plan.
 func noArtifacts(_ *cobra.Command, _ *target, file *spec.Cluster) (goal.Artifacts, error) {
 	return fetch.Minimal(file)
 }
 
-// named provides only the names and versions of the artifacts, which is all that a plan needs. It builds and downloads no binaries or
-// images.
-func named(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
+// artifactNames provides only the names and versions of the artifacts, which is all that a plan needs.
+func artifactNames(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
 	return t.fetcher(cmd, file).Names(cmd.Context(), func(_ string, err error) error { return err }, noteUnbuilt(cmd))
 }
 
-// told is like named, for status: if something such as quorate-lb is unavailable for comparison, it prints a note instead of failing.
-func told(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
+// artifactNamesForStatus is like artifactNames, but only prints a note if something such as quorate-lb is unavailable for comparison.
+func artifactNamesForStatus(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
 	return t.fetcher(cmd, file).Names(cmd.Context(), func(name string, err error) error {
 		fmt.Fprintf(cmd.ErrOrStderr(), "note: a change shown below for %s may not be a real one: %v\n", name, err)
 		return nil
@@ -62,16 +61,16 @@ func noteUnbuilt(cmd *cobra.Command) func(artifact.File, string) {
 	}
 }
 
-// equip fetches the artifacts that a plan copies to hosts.
-func (s *session) equip(cmd *cobra.Command, p plan.Plan) error {
+// fetchForPlan fetches the artifacts that a plan copies to hosts.
+func (s *session) fetchForPlan(cmd *cobra.Command, p plan.Plan) error {
 	if !fetch.Required(engine.Target{File: s.file, Artifacts: s.arts, Plan: p}) {
 		return nil
 	}
 	return s.fetch(cmd)
 }
 
-// equipStops is like equip for every version on the upgrade path, so that all is fetched before the first starts.
-func (s *session) equipStops(cmd *cobra.Command, targets []engine.Target) (err error) {
+// fetchForTargets is like fetchForPlan for every version on the upgrade path, so that all is fetched before the first starts.
+func (s *session) fetchForTargets(cmd *cobra.Command, targets []engine.Target) (err error) {
 	for i, target := range targets {
 		if err == nil && fetch.Required(target) {
 			targets[i].Artifacts, err = s.target.fetcher(cmd, target.File).All(cmd.Context())

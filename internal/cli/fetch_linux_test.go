@@ -86,7 +86,7 @@ func TestArtifactsPrepareForAnEmergency(t *testing.T) {
 					t.Errorf("the store is empty: %t; a restore says %q", empty, &out)
 				}
 				out.Reset()
-				_, err = s.target.programsHere(cmd, file, v, scratch.Programs)
+				_, err = s.target.localBinaries(cmd, file, v, scratch.Binaries)
 				testenv.Check(t, err)
 				if strings.HasPrefix(out.String(), "note: undo first has to fetch etcd") != empty {
 					t.Errorf("the store is empty: %t; undo says %q", empty, &out)

@@ -106,19 +106,19 @@ func (f form) tell(cmd *cobra.Command, text, kind string, v any) error {
 }
 
 // findings is like verdict, but prints nothing if the command was interrupted, because the results would be incomplete.
-func (f form) findings(cmd *cobra.Command, text, kind string, v any, well bool) error {
+func (f form) findings(cmd *cobra.Command, text, kind string, v any, healthy bool) error {
 	if err := cmd.Context().Err(); err != nil {
 		return err
 	}
-	return f.verdict(cmd, text, kind, v, well)
+	return f.verdict(cmd, text, kind, v, healthy)
 }
 
 // verdict is like print, and also returns errUnhealthy unless well is true.
-func (f form) verdict(cmd *cobra.Command, text, kind string, v any, well bool) error {
+func (f form) verdict(cmd *cobra.Command, text, kind string, v any, healthy bool) error {
 	if err := f.print(cmd, text, kind, v); err != nil {
 		return err
 	}
-	if !well {
+	if !healthy {
 		return errUnhealthy
 	}
 	return nil
@@ -150,9 +150,9 @@ func fail(cmd *cobra.Command, err error) {
 		return
 	}
 	e := explain(cmd, err)
-	says := failure{ExitCode: exitCode(err), Error: e.what, Kept: e.kept, Next: e.next}
+	doc := failure{ExitCode: exitCode(err), Error: e.what, Kept: e.kept, Next: e.next}
 	if invalid := (*spec.Invalid)(nil); errors.As(err, &invalid) {
-		says.Issues = invalid.Issues
+		doc.Issues = invalid.Issues
 	}
-	_ = emit(cmd, "error", says) // the exit code still signals the failure
+	_ = emit(cmd, "error", doc) // the exit code still signals the failure
 }

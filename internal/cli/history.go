@@ -103,7 +103,7 @@ func (p *pastFlags) with(cmd *cobra.Command, t *target, args []string, do func(*
 			return err
 		}
 		job.Scratch = storage.Scratch(server, func() ([]artifact.File, error) {
-			return t.programsHere(cmd, s.file, g.Seen.Goal.Artifacts.Versions, scratch.Programs)
+			return t.localBinaries(cmd, s.file, g.Seen.Goal.Artifacts.Versions, scratch.Binaries)
 		})
 		return do(s, job)
 	})

@@ -107,12 +107,12 @@ func (a clusterAbout) journals() ([]keptJournal, error) {
 	if err != nil {
 		return nil, err
 	}
-	folders, err := filepath.Glob(filepath.Join(base, "*"))
+	dirs, err := filepath.Glob(filepath.Join(base, "*"))
 	if err != nil {
 		return nil, err
 	}
 	var out []keptJournal
-	for _, dir := range folders {
+	for _, dir := range dirs {
 		text, err := os.ReadFile(filepath.Join(dir, aboutName))
 		if errors.Is(err, os.ErrNotExist) {
 			continue

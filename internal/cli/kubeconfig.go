@@ -185,13 +185,13 @@ func noKeys(ob *observe.Observation, file *spec.Cluster) error {
 	if ob.Have.CAsCreated.Is(false) {
 		return fmt.Errorf("cluster %s does not exist yet: run quorate apply first", file.Metadata.Name)
 	}
-	says := []string{"no reachable control plane node holds the cluster's keys"}
+	message := []string{"no reachable control plane node holds the cluster's keys"}
 	for _, id := range ob.IDs() {
 		if f := ob.Facts[id]; f.Err != nil {
-			says = append(says, "  "+f.Err.Error())
+			message = append(message, "  "+f.Err.Error())
 		}
 	}
-	return errors.New(strings.Join(says, "\n"))
+	return errors.New(strings.Join(message, "\n"))
 }
 
 // deliver writes the kubeconfig to the requested destination.
@@ -220,14 +220,14 @@ func (a access) deliver(cmd *cobra.Command, p kubeconfig.User) error {
 	if err != nil {
 		return fmt.Errorf("write kubeconfig: %w", err)
 	}
-	says := "wrote " + path + "\n"
+	message := "wrote " + path + "\n"
 	if context != "" {
-		says = fmt.Sprintf("wrote the context %s to %s and made it the current context\n", context, path)
+		message = fmt.Sprintf("wrote the context %s to %s and made it the current context\n", context, path)
 	}
 	if kept != "" {
-		says += "kept: " + kept + "\n"
+		message += "kept: " + kept + "\n"
 	}
-	return a.form.print(cmd, says, "kubeconfig", kubeconfigDoc{Path: path, KeptAt: kept, Context: context})
+	return a.form.print(cmd, message, "kubeconfig", kubeconfigDoc{Path: path, KeptAt: kept, Context: context})
 }
 
 // kubeconfigPath returns the file that kubectl writes to.

@@ -47,8 +47,8 @@ func lintFiles(cmd *cobra.Command, t *target, names []string) (r lint.Report, er
 			return r, usageError{err}
 		}
 		if !c.IsTemplate() {
-			asked, remarks := verify.Run(cmd.Context(), c)
-			files = lint.Merge(files, asked, remarks)
+			summary, remarks := verify.Run(cmd.Context(), c)
+			files = lint.Merge(files, summary, remarks)
 		}
 		r.Files = append(r.Files, files...)
 	}
@@ -147,15 +147,15 @@ func lintHost(cmd *cobra.Command, t *target, on string) (r lint.Report, err erro
 	if h == nil {
 		return r, usageError{fmt.Errorf("--host %s: %s has no such host", on, t.file)}
 	}
-	answer, err := host.Query(cmd.Context(), h, host.Script{What: "read load balancer configurations",
+	reply, err := host.Query(cmd.Context(), h, host.Script{What: "read load balancer configurations",
 		Text: readBalancers(goal.LayoutOf(s.file)), Secret: true})
 	if err != nil {
 		return r, err
 	}
 	var parts []lint.Part
-	for _, name := range answer.Names() {
+	for _, name := range reply.Names() {
 		if path, is := strings.CutPrefix(name, "file "); is {
-			text, _ := answer.Part(name)
+			text, _ := reply.Part(name)
 			parts = append(parts, lint.Part{Name: on + ":" + path, Text: text})
 		}
 	}
@@ -165,7 +165,7 @@ func lintHost(cmd *cobra.Command, t *target, on string) (r lint.Report, err erro
 		case err != nil && c.Kind != "": // a known kind that cannot be parsed
 			return r, err
 		case err == nil && (files[0].Leads || c.Kind == "keepalived"):
-			r.Files = append(r.Files, heardOn(on, answer, c.Kind, files)...)
+			r.Files = append(r.Files, addOwnCheck(on, reply, c.Kind, files)...)
 		}
 	}
 	if len(r.Files) == 0 {
@@ -175,14 +175,14 @@ func lintHost(cmd *cobra.Command, t *target, on string) (r lint.Report, err erro
 	return r, nil
 }
 
-// heardOn adds the result of the load balancer's own configuration check on a host.
-func heardOn(on string, answer host.Reply, kind string, files []lint.File) []lint.File {
-	if !slices.Contains(answer.Names(), "asked "+kind) {
+// addOwnCheck adds the result of the load balancer's own configuration check on a host.
+func addOwnCheck(on string, reply host.Reply, kind string, files []lint.File) []lint.File {
+	if !slices.Contains(reply.Names(), "asked "+kind) {
 		return lint.Merge(files, kind+"'s own check was skipped on this host", nil)
 	}
-	version, rest, _ := strings.Cut(answer.Text("asked "+kind), "\n")
-	said, failed := strings.CutSuffix(strings.TrimSpace(rest), "exit 0")
-	asked, remarks := lint.Heard(kind, lint.Answer{Version: version, Output: said, Failed: !failed},
+	version, rest, _ := strings.Cut(reply.Text("asked "+kind), "\n")
+	output, passed := strings.CutSuffix(strings.TrimSpace(rest), "exit 0")
+	summary, remarks := lint.Heard(kind, lint.Answer{Version: version, Output: output, Failed: !passed},
 		func(file string, line int) (string, int) { return on + ":" + file, line })
-	return lint.Merge(files, asked, remarks)
+	return lint.Merge(files, summary, remarks)
 }

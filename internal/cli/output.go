@@ -24,11 +24,11 @@ func (w *plainWriter) Write(p []byte) (int, error) {
 	text := append(w.rest, p...)
 	whole := len(text) - begunRune(text)
 	w.rest = append([]byte(nil), text[whole:]...)
-	said := plain.Text(string(text[:whole]))
+	filtered := plain.Text(string(text[:whole]))
 	if w.colours {
-		said = colour(said)
+		filtered = colour(filtered)
 	}
-	if _, err := io.WriteString(w.to, said); err != nil {
+	if _, err := io.WriteString(w.to, filtered); err != nil {
 		return 0, err
 	}
 	return len(p), nil

@@ -30,15 +30,15 @@ type watcher struct {
 	current    atomic.Pointer[plan.About] // the step of a maintenance command
 	second     atomic.Int64               // when its progress was last reported, in Unix time
 
-	mu     sync.Mutex
-	view   view
-	screen screen
-	tally  tally
-	fails  map[string]engine.Event // the steps that failed and have not succeeded since
-	told   map[string]time.Time    // when each step's progress was last printed
-	well   bool                    // the run ended without an error
-	closed bool
-	stop   func() // stops the redrawing; nil if there is none
+	mu        sync.Mutex
+	view      view
+	screen    screen
+	tally     tally
+	fails     map[string]engine.Event // the steps that failed and have not succeeded since
+	printed   map[string]time.Time    // when each step's progress was last printed
+	succeeded bool                    // the run ended without an error
+	closed    bool
+	stop      func() // stops the redrawing; nil if there is none
 }
 
 // tally is what a run has done so far.
@@ -109,17 +109,17 @@ const progressEvery = 10 * time.Second
 // due reports whether it is time to print a step's progress again.
 func (w *watcher) due(ev engine.Event) bool {
 	key := ev.Step.Key()
-	if w.told == nil {
-		w.told = map[string]time.Time{}
+	if w.printed == nil {
+		w.printed = map[string]time.Time{}
 	}
-	if _, told := w.told[key]; !told {
-		w.told[key] = ev.At // a short step prints only its completion
+	if _, printed := w.printed[key]; !printed {
+		w.printed[key] = ev.At // a short step prints only its completion
 		return false
 	}
-	if ev.At.Sub(w.told[key]) < progressEvery {
+	if ev.At.Sub(w.printed[key]) < progressEvery {
 		return false
 	}
-	w.told[key] = ev.At
+	w.printed[key] = ev.At
 	return true
 }
 
@@ -135,7 +135,7 @@ func (w *watcher) end(ctx context.Context, err error) error {
 	switch {
 	case err == nil:
 		w.note(runEnd, w.doing, nil)
-		w.well = true
+		w.succeeded = true
 		return nil
 	case isLost:
 		err = lost
@@ -178,7 +178,7 @@ func (w *watcher) close() {
 		w.stop()
 		w.draw(w.view.rest()...)
 	}
-	if w.well && !w.json && !w.verbose {
+	if w.succeeded && !w.json && !w.verbose {
 		for _, l := range keptLines(w.tally.kept) {
 			fmt.Fprintln(w.errOut, l)
 		}

@@ -112,7 +112,7 @@ func (r *recoveryCmd) flags(cmd *cobra.Command) {
 // open opens a session, unless the cluster does not support the request.
 func (r *recoveryCmd) open(cmd *cobra.Command) (*session, error) {
 	r.target.restores = r.request.Restores()
-	s, err := r.target.open(cmd, named)
+	s, err := r.target.open(cmd, artifactNames)
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +166,7 @@ func (r *recoveryCmd) recover(cmd *cobra.Command, s *session, request recovery.R
 			return err
 		}
 	}
-	if err := s.equip(cmd, p); err != nil {
+	if err := s.fetchForPlan(cmd, p); err != nil {
 		return err
 	}
 	err = r.apply(cmd, s, c, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", prepared.Goal.At, survey.Before(source)))
@@ -215,9 +215,9 @@ func awayNext(cmd *cobra.Command) string {
 		"them from the file and apply"
 }
 
-// wayBack returns the advice for when etcd has lost quorum. It suggests continuing without the other members only if they are known to be
-// lost.
-func wayBack(cmd *cobra.Command, c model.Cluster) string {
+// recoveryAdvice returns the advice for when etcd has lost quorum. It suggests continuing without the other members only if they
+// are known to be lost.
+func recoveryAdvice(cmd *cobra.Command, c model.Cluster) string {
 	lost := model.Join(c.UnresponsiveMembers(), " or ")
 	switch {
 	case c.ControlPlaneLost() != nil:

@@ -43,7 +43,7 @@ moves its work elsewhere first.`,
 		if err != nil {
 			return err
 		}
-		if ids, err = withoutTheirEtcd(s.file, ids, len(args) > 0); err != nil {
+		if ids, err = withoutUnmanagedEtcd(s.file, ids, len(args) > 0); err != nil {
 			return err
 		}
 		if len(args) > 0 {
@@ -51,8 +51,8 @@ moves its work elsewhere first.`,
 			if err != nil {
 				return err
 			}
-			fatal, says := lossOf(ob, ids)
-			for _, l := range says {
+			fatal, warnings := lossOf(ob, ids)
+			for _, l := range warnings {
 				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", l)
 			}
 			if fatal && !outage {
@@ -82,7 +82,7 @@ func resetOf(file *spec.Cluster, ids []model.HostID) string {
 			"The files that kubeadm wrote,\nincluding keys and etcd data, are moved to %s. The container runtime, packages and the pod network's\n"+
 			"files are left in place, and reset lists them.\n", model.Join(found, ", "), layout.Quorate().Kept)
 	}
-	for _, id := range theirEtcd(file) {
+	for _, id := range unmanagedEtcdHosts(file) {
 		text += fmt.Sprintf("etcd on %s is not managed by quorate and stays, with all of the cluster's data.\n", id)
 	}
 	return text
@@ -120,24 +120,24 @@ func resetHosts(file *spec.Cluster, names []string) ([]model.HostID, error) {
 	return ids, nil
 }
 
-// theirEtcd returns the hosts that quorate does not log in to. They run only members of an unmanaged etcd.
-func theirEtcd(file *spec.Cluster) []model.HostID {
+// unmanagedEtcdHosts returns the hosts that quorate does not log in to. They run only members of an unmanaged etcd.
+func unmanagedEtcdHosts(file *spec.Cluster) []model.HostID {
 	id := func(h spec.Host) model.HostID { return model.HostID(h.Name) }
 	return lists.Without(lists.Map(file.Spec.Hosts, id), lists.Map(file.SSHHosts(), id))
 }
 
-// withoutTheirEtcd leaves those out. It returns an error if the user named one explicitly.
-func withoutTheirEtcd(file *spec.Cluster, ids []model.HostID, named bool) ([]model.HostID, error) {
+// withoutUnmanagedEtcd leaves those out. It returns an error if the user named one explicitly.
+func withoutUnmanagedEtcd(file *spec.Cluster, ids []model.HostID, explicit bool) ([]model.HostID, error) {
 	for _, id := range ids {
-		if why := feature.ResetHost.HostRefusal(file.OriginOf(string(id), false), id); why != "" && named {
+		if why := feature.ResetHost.HostRefusal(file.OriginOf(string(id), false), id); why != "" && explicit {
 			return nil, fmt.Errorf("%w: %s", errRefused, why)
 		}
 	}
-	return lists.Without(ids, theirEtcd(file)), nil
+	return lists.Without(ids, unmanagedEtcdHosts(file)), nil
 }
 
 // lossOf describes how resetting the given hosts would affect the rest of the cluster.
-func lossOf(ob *observe.Observation, ids []model.HostID) (fatal bool, says []string) {
+func lossOf(ob *observe.Observation, ids []model.HostID) (fatal bool, warnings []string) {
 	before := ob.Have.Health()
 	after := ob.Have.Clone()
 	members := lists.Where(ids, func(id model.HostID) bool { return ob.Have.Hosts[id].Etcd.Member.Is(model.Voter) })
@@ -146,20 +146,20 @@ func lossOf(ob *observe.Observation, ids []model.HostID) (fatal bool, says []str
 	}
 	health := after.Health()
 	if before.Etcd && !health.Etcd {
-		says = append(says, "etcd would lose quorum")
+		warnings = append(warnings, "etcd would lose quorum")
 	}
 	if before.API && !health.API {
-		says = append(says, "no API server would respond")
+		warnings = append(warnings, "no API server would respond")
 	}
 	for _, id := range lists.Without(health.Stranded, slices.Concat(before.Stranded, ids)) {
-		says = append(says, fmt.Sprintf("%s could not reach any API server", id))
+		warnings = append(warnings, fmt.Sprintf("%s could not reach any API server", id))
 	}
-	fatal = len(says) > 0
+	fatal = len(warnings) > 0
 	if len(members) > 0 && !fatal {
-		says = append(says, fmt.Sprintf("%s would remain on etcd's member list as a dead member; to avoid that, remove it from the file and "+
-			"run `quorate apply` instead", model.Join(members, ", ")))
+		warnings = append(warnings, fmt.Sprintf("%s would remain on etcd's member list as a dead member; to avoid that, remove it "+
+			"from the file and run `quorate apply` instead", model.Join(members, ", ")))
 	}
-	return fatal, says
+	return fatal, warnings
 }
 
 // typed asks a question that the user must answer by typing name.

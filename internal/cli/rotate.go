@@ -27,7 +27,7 @@ a rolling restart for each phase. The plan is shown first. If the rotation is in
 run the command again.`,
 		Args: cobra.NoArgs,
 	}
-	withSession(cmd, named, func(s *session, f form) error {
+	withSession(cmd, artifactNames, func(s *session, f form) error {
 		c, err := rotate.Plan(cmd.Context(), s.operation(op), key, now)
 		if err != nil {
 			return err
@@ -62,7 +62,7 @@ func (s *session) rotate(cmd *cobra.Command, f form, c *apply.Change, how rotati
 			return err
 		}
 	}
-	if err := s.equip(cmd, c.Plan()); err != nil {
+	if err := s.fetchForPlan(cmd, c.Plan()); err != nil {
 		return err
 	}
 	return s.probed(cmd, f, c.Seen, how.probe, func() error { return s.apply(cmd, f, c, how.command) })

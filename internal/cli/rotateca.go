@@ -30,7 +30,7 @@ With --extend, the CAs keep their keys and get a later expiry date instead. That
 run, and also works after they have expired.`,
 		Args: cobra.OnlyValidArgs, ValidArgs: lists.Map(pki.CAs, func(ca pki.CA) string { return string(ca) }),
 	}
-	withSession(cmd, named, func(s *session, f form) error {
+	withSession(cmd, artifactNames, func(s *session, f form) error {
 		r.CAs = lists.Where(model.CAKeys, func(k model.Key) bool { return slices.Contains(cmd.Flags().Args(), string(pki.CAOf(k))) })
 		s.engine.DrainTime = patience
 		plan, how := rotate.PlanCAs, rotation{yes: yes, command: "rotate ca"}

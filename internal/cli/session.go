@@ -63,7 +63,7 @@ func (s *session) close() {
 }
 
 // open reads the cluster file, gets the artifacts and prepares the connections.
-func (t *target) open(cmd *cobra.Command, get getting) (*session, error) {
+func (t *target) open(cmd *cobra.Command, get artifactLoader) (*session, error) {
 	file, warnings, err := t.read(cmd, spec.LoadBytes)
 	if err != nil {
 		return nil, err
@@ -89,8 +89,8 @@ func (t *target) open(cmd *cobra.Command, get getting) (*session, error) {
 	return s, nil
 }
 
-// look opens a session and observes the cluster.
-func (t *target) look(cmd *cobra.Command, get getting) (*session, *observe.Observation, error) {
+// observe opens a session and observes the cluster.
+func (t *target) observe(cmd *cobra.Command, get artifactLoader) (*session, *observe.Observation, error) {
 	s, err := t.open(cmd, get)
 	if err != nil {
 		return nil, nil, err

@@ -103,19 +103,19 @@ member. Exits with 1 if a snapshot is broken or a host is unreachable.`,
 	cmd.Flags().BoolVar(&quick, "quick", false, "list names and sizes only, without reading the snapshots")
 	return withGuard(cmd, func(_ *session, g *etcdadmin.Guard, f form) error {
 		all := g.Snapshots(cmd.Context(), !quick)
-		text, well := snapshotTable(all)
-		return f.findings(cmd, text, "snapshots", map[string]any{"hosts": all}, well)
+		text, healthy := snapshotTable(all)
+		return f.findings(cmd, text, "snapshots", map[string]any{"hosts": all}, healthy)
 	})
 }
 
-func snapshotTable(all []etcdadmin.Listed) (text string, well bool) {
+func snapshotTable(all []etcdadmin.Listed) (text string, healthy bool) {
 	var b plain.Table
 	b.Row("HOST\tSNAPSHOT\tSIZE\tTAKEN\tREVISION\tENTRIES\tWITH KEYS\tCHECK")
 	var down []string
-	well = true
+	healthy = true
 	for _, l := range all {
 		if l.Err != "" {
-			well = false
+			healthy = false
 			down = append(down, fmt.Sprintf("UNKNOWN: %s could not be queried: %s\n", l.Host, l.Err))
 		} else if len(l.Snapshots) == 0 {
 			fmt.Fprintf(&b, "%s\tnone%s\n", l.Host, strings.Repeat("\t-", 6))
@@ -127,14 +127,14 @@ func snapshotTable(all []etcdadmin.Listed) (text string, well bool) {
 			}
 			switch {
 			case s.Problem != "":
-				well, row[7] = false, "BROKEN: "+s.Problem
+				healthy, row[7] = false, "BROKEN: "+s.Problem
 			case s.Checked:
 				row[4], row[5], row[7] = fmt.Sprint(s.Revision), fmt.Sprint(s.Keys), "ok"
 			}
 			fmt.Fprintln(&b, strings.Join(row, "\t"))
 		}
 	}
-	return b.String() + strings.Join(down, ""), well
+	return b.String() + strings.Join(down, ""), healthy
 }
 
 func mib(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }

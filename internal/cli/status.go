@@ -26,12 +26,12 @@ CA, expires within 30 days. Pending changes and certificates that are due for re
 but do not affect the exit code.`,
 		Args: cobra.NoArgs,
 	}
-	return withLook(cmd, told, func(s *session, ob *observe.Observation, f form) error {
-		stops, _, err := s.engine.Targets(cmd.Context(), ob)
+	return withObservation(cmd, artifactNamesForStatus, func(s *session, ob *observe.Observation, f form) error {
+		targets, _, err := s.engine.Targets(cmd.Context(), ob)
 		if err != nil {
 			return err
 		}
-		p := engine.CombinedPlan(stops)
+		p := engine.CombinedPlan(targets)
 		st := status.Of(ob, &p, "", time.Now())
 		if api := s.engine.AnyAPI(cmd.Context(), ob); api != nil && ob.API.Err == nil {
 			if st.Drills, err = api.Verdicts(cmd.Context()); err != nil {
@@ -40,7 +40,7 @@ but do not affect the exit code.`,
 		}
 		text := st.Text()
 		if ob.Have.SeenLost() {
-			text += fmt.Sprintf("\nnext: %s\n", wayBack(cmd, ob.Have))
+			text += fmt.Sprintf("\nnext: %s\n", recoveryAdvice(cmd, ob.Have))
 		}
 		return f.verdict(cmd, text, "status", st, st.Healthy)
 	})

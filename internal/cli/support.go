@@ -36,7 +36,7 @@ like a secret is redacted; names and addresses are kept. Nothing is changed or s
 		if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
 			return usageError{fmt.Errorf("--to %s: %w; choose another file", to, cmp.Or(err, fs.ErrExist))}
 		}
-		s, ob, err := t.look(cmd, told)
+		s, ob, err := t.observe(cmd, artifactNamesForStatus)
 		if err != nil {
 			return err
 		}

@@ -134,7 +134,7 @@ func (s *session) createToken(cmd *cobra.Command, f form, o tokenOptions, ob *ob
 	if ob.Goal.Base.Local() { // a new machine has no load balancer on loopback yet
 		doc.Endpoint = net.JoinHostPort(s.file.ControlPlanes()[0].Internal(), ob.Goal.Layout.APIServer.Port)
 	}
-	says := whole + "\n"
+	message := whole + "\n"
 	if kubeadm {
 		doc.Join = fmt.Sprintf("kubeadm join %s --token %s --discovery-token-ca-cert-hash %s", doc.Endpoint, doc.Token, doc.DiscoveryHash)
 	}
@@ -156,9 +156,9 @@ func (s *session) createToken(cmd *cobra.Command, f form, o tokenOptions, ob *ob
 		}
 	}
 	if doc.Join != "" {
-		says = doc.Join + "\n"
+		message = doc.Join + "\n"
 	}
-	if err := f.print(cmd, says, "token", doc); err != nil || f.json() {
+	if err := f.print(cmd, message, "token", doc); err != nil || f.json() {
 		return err
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), doc.notes(s.file, anAPIServer(s.file, ob.Have.Serving())))
@@ -167,9 +167,9 @@ func (s *session) createToken(cmd *cobra.Command, f form, o tokenOptions, ob *ob
 
 // anAPIServer returns the address of a control plane node, preferably one that is serving.
 func anAPIServer(file *spec.Cluster, serving []model.HostID) string {
-	masters := file.ControlPlanes()
-	i := slices.IndexFunc(masters, func(h spec.Host) bool { return slices.Contains(serving, model.HostID(h.Name)) })
-	return masters[max(i, 0)].InternalAddress
+	controlPlanes := file.ControlPlanes()
+	i := slices.IndexFunc(controlPlanes, func(h spec.Host) bool { return slices.Contains(serving, model.HostID(h.Name)) })
+	return controlPlanes[max(i, 0)].InternalAddress
 }
 
 // notes returns the instructions that accompany the join command. at is the address of a serving API server.

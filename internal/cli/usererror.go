@@ -66,11 +66,11 @@ func explain(cmd *cobra.Command, err error) userError {
 			e.next += ", or remove them from the file"
 		}
 	case isBlocked && (blocked.Plan.Have.SeenLost() || blocked.Plan.Have.ControlPlaneLost() != nil):
-		e.next = wayBack(cmd, blocked.Plan.Have)
+		e.next = recoveryAdvice(cmd, blocked.Plan.Have)
 	case isBlocked && blocked.Plan.Have.QuorumLost() && blocked.Plan.Have.SeenQuorum().Is(false): // a member was removed from the file
-		e.next = "etcd has no quorum, so no member can be replaced: " + wayBack(cmd, blocked.Plan.Have)
+		e.next = "etcd has no quorum, so no member can be replaced: " + recoveryAdvice(cmd, blocked.Plan.Have)
 	case errors.As(err, &lost):
-		e.next = wayBack(cmd, lost.Have)
+		e.next = recoveryAdvice(cmd, lost.Have)
 	case isBlocked:
 		e.next = "resolve the problems listed above, then run " + again
 	case errors.As(err, new(engine.Held)):
@@ -108,26 +108,26 @@ func (t tally) nothing() bool { return t.steps == 0 && len(t.open) == 0 }
 // String describes what a run leaves behind.
 func (t tally) String() string {
 	const few = 3
-	var says []string
+	var parts []string
 	if t.nothing() {
-		says = append(says, "nothing was changed")
+		parts = append(parts, "nothing was changed")
 	}
 	if t.steps > 0 {
-		says = append(says, fmt.Sprintf("completed steps: %d", t.steps))
+		parts = append(parts, fmt.Sprintf("completed steps: %d", t.steps))
 	}
 	if n := len(t.open); n > few {
-		says = append(says, fmt.Sprintf("started, possibly not finished: %s; and %d more", strings.Join(t.open[:few], "; "), n-few))
+		parts = append(parts, fmt.Sprintf("started, possibly not finished: %s; and %d more", strings.Join(t.open[:few], "; "), n-few))
 	} else if n > 0 {
-		says = append(says, "started, possibly not finished: "+strings.Join(t.open, "; "))
+		parts = append(parts, "started, possibly not finished: "+strings.Join(t.open, "; "))
 	}
 	if n := len(t.kept); n > few {
-		says = append(says, fmt.Sprintf("backups of %d replaced files in %s on each host", n, layout.Quorate().Kept))
+		parts = append(parts, fmt.Sprintf("backups of %d replaced files in %s on each host", n, layout.Quorate().Kept))
 	} else {
 		for _, k := range t.kept {
-			says = append(says, k.String())
+			parts = append(parts, k.String())
 		}
 	}
-	return strings.Join(says, "; ")
+	return strings.Join(parts, "; ")
 }
 
 // command returns the command line for another command on the same cluster.

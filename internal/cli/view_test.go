@@ -143,7 +143,7 @@ func TestEnd(t *testing.T) {
 func TestTally(t *testing.T) {
 	w := &watcher{errOut: &strings.Builder{}, journal: &journal{err: errors.New("none")},
 		fails: map[string]engine.Event{}}
-	says := func(want string, events ...engine.Event) {
+	message := func(want string, events ...engine.Event) {
 		t.Helper()
 		for _, ev := range events {
 			w.on(ev)
@@ -153,15 +153,15 @@ func TestTally(t *testing.T) {
 			t.Errorf("%q, want %q", e.tally, want)
 		}
 	}
-	says("nothing was changed")
-	says("started, possibly not finished: cp1: run etcd", event(engine.StepRun, "cp1", "run etcd", 0))
-	says("completed steps: 1", event(engine.StepDone, "cp1", "run etcd", 0))
-	says("completed steps: 1; started, possibly not finished: cp2: run etcd",
+	message("nothing was changed")
+	message("started, possibly not finished: cp1: run etcd", event(engine.StepRun, "cp1", "run etcd", 0))
+	message("completed steps: 1", event(engine.StepDone, "cp1", "run etcd", 0))
+	message("completed steps: 1; started, possibly not finished: cp2: run etcd",
 		event(engine.StepRun, "cp2", "run etcd", 0), event(engine.StepFail, "cp2", "run etcd", 0))
 	for i := range 5 {
 		w.on(event(engine.StepRun, fmt.Sprintf("w%d", i), "x", 0))
 	}
-	says("completed steps: 1; started, possibly not finished: cp2: run etcd; w0: x; w1: x; and 3 more")
+	message("completed steps: 1; started, possibly not finished: cp2: run etcd; w0: x; w1: x; and 3 more")
 }
 
 func TestReplaceFile(t *testing.T) {

@@ -40,12 +40,12 @@ func TestReferencesAreFoundByWhatReadsThem(t *testing.T) {
 	}
 	c := prod()
 	c.Gone, c.Declared = map[string]string{"cp3": "cp3"}, map[string]bool{"10.0.0.13": true, "cp3": true, "10.0.0.100": true}
-	seen, not, err := c.look(t.Context(), hosttest.Local("w1"), at, root)
+	seen, not, err := c.searchHost(t.Context(), hosttest.Local("w1"), at, root)
 	if err != nil || len(not) > 0 || strings.Contains(fmt.Sprint(seen), "hunter2") {
 		t.Fatal(err, not, seen)
 	}
 	var got []string
-	for _, ref := range Judge(c, seen, nil).Refs {
+	for _, ref := range Evaluate(c, seen, nil).Refs {
 		got = append(got, fmt.Sprintf("%s:%d %s", strings.TrimPrefix(ref.Place, root), ref.Line, ref.Kind))
 		if strings.Contains(ref.Fix, c.Endpoint) && !strings.HasSuffix(ref.Names, ":6443") {
 			t.Errorf("%s: %s", ref.Names, ref.Fix)
@@ -63,10 +63,10 @@ func TestEndpointOnARemovedHost(t *testing.T) {
 	c := prod()
 	c.Endpoint, c.Gone, c.Declared = "10.0.0.13:6443", nil, map[string]bool{"10.0.0.13": true}
 	client := Mention{Kind: Kubeconfig, Name: "10.0.0.13", Port: "6443"}
-	if r := Judge(c, []Mention{client, {Kind: Unit, Name: "10.0.0.13", Port: "2379"}}, nil); len(r.Refs) > 0 {
+	if r := Evaluate(c, []Mention{client, {Kind: Unit, Name: "10.0.0.13", Port: "2379"}}, nil); len(r.Refs) > 0 {
 		t.Errorf("it may be a virtual IP: %+v", r.Refs)
 	}
-	r := Judge(c, []Mention{client, {Kind: Unit, Name: "10.0.0.13", Port: "2380"}}, nil)
+	r := Evaluate(c, []Mention{client, {Kind: Unit, Name: "10.0.0.13", Port: "2380"}}, nil)
 	if len(r.Refs) != 2 || strings.Contains(r.Text(), "the endpoint") {
 		t.Errorf("it was an etcd member: %s", r.Text())
 	}
@@ -77,7 +77,7 @@ func TestWorkloads(t *testing.T) {
 		{Workload: "Deployment a/stale", Host: "10.0.0.13", Port: "6443"}, {Workload: "Deployment a/fine", Host: "api.prod.example"}}
 	seen, not := InWorkloads(servers, []model.FixedClient{{Name: "DaemonSet a/pinned", Server: "10.0.0.11:6443",
 		Hosts: model.SetOf[model.HostID]("cp1"), Fix: "x"}}, nil)
-	r := Judge(prod(), seen, not)
+	r := Evaluate(prod(), seen, not)
 	if len(r.Refs) != 2 || !strings.HasSuffix(r.Refs[0].Why, "only through cp1") || r.Refs[1].Why != "cp3 left the cluster" {
 		t.Error(r.Text())
 	}

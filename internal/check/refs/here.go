@@ -15,7 +15,7 @@ const maxHere = 4 << 20
 
 // OnThisMachine searches the operator's kubeconfigs and the hosts file. The kubeconfigs are those in .kube under home, and those in
 // listed, the value of KUBECONFIG.
-func (c Cluster) OnThisMachine(home, listed, hostsFile string) (out []Mention, notAsked []string) {
+func (c Cluster) OnThisMachine(home, listed, hostsFile string) (out []Mention, notChecked []string) {
 	paths := filepath.SplitList(listed)
 	if found, err := filepath.Glob(filepath.Join(home, ".kube", "*")); err == nil && home != "" {
 		paths = append(paths, found...)
@@ -26,7 +26,7 @@ func (c Cluster) OnThisMachine(home, listed, hostsFile string) (out []Mention, n
 		}
 		text, err := localfile.Read(p, maxHere)
 		if err != nil {
-			notAsked = append(notAsked, err.Error())
+			notChecked = append(notChecked, err.Error())
 			continue
 		}
 		if seen, err := c.servers(text, Mention{Host: Here, Kind: Kubeconfig, Place: p}); err == nil {
@@ -35,7 +35,7 @@ func (c Cluster) OnThisMachine(home, listed, hostsFile string) (out []Mention, n
 	}
 	text, err := localfile.Read(hostsFile, maxHere)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		notAsked = append(notAsked, err.Error())
+		notChecked = append(notChecked, err.Error())
 	}
-	return append(out, c.mentions(string(text), Mention{Host: Here, Kind: HostsFile, Place: hostsFile})...), notAsked
+	return append(out, c.mentions(string(text), Mention{Host: Here, Kind: HostsFile, Place: hostsFile})...), notChecked
 }

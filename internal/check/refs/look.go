@@ -24,24 +24,25 @@ var lookText string
 var kinds = map[string]Kind{"balancer": LoadBalancer, "unit": Unit, "manifest": Manifest, "hosts": HostsFile, "cron": Cron, "cni": CNI,
 	"settings": Settings, "script": Script, "kubeadm": Kubeadm}
 
-// OnHosts searches the hosts concurrently. notAsked describes what could not be searched.
-func (c Cluster) OnHosts(ctx context.Context, hosts []host.Host, at layout.Layout) (out []Mention, notAsked []string) {
+// OnHosts searches the hosts concurrently. notChecked describes what could not be searched.
+func (c Cluster) OnHosts(ctx context.Context, hosts []host.Host, at layout.Layout) (out []Mention, notChecked []string) {
 	var mu sync.Mutex
 	host.Each(hosts, func(_ int, h host.Host) {
-		seen, not, err := c.look(ctx, h, at, "")
+		seen, not, err := c.searchHost(ctx, h, at, "")
 		mu.Lock()
 		defer mu.Unlock()
-		out, notAsked = append(out, seen...), append(notAsked, not...)
+		out, notChecked = append(out, seen...), append(notChecked, not...)
 		if err != nil {
-			notAsked = append(notAsked, err.Error())
+			notChecked = append(notChecked, err.Error())
 		}
 	})
-	slices.Sort(notAsked)
-	return out, notAsked
+	slices.Sort(notChecked)
+	return out, notChecked
 }
 
-// look searches one host. root is a prefix for system paths, which tests use.
-func (c Cluster) look(ctx context.Context, h host.Host, at layout.Layout, root string) (out []Mention, notAsked []string, err error) {
+// searchHost searches one host. root is a prefix for system paths, which tests use.
+func (c Cluster) searchHost(ctx context.Context, h host.Host, at layout.Layout,
+	root string) (out []Mention, notChecked []string, err error) {
 	gone := strings.Join(slices.DeleteFunc(slices.Sorted(maps.Keys(c.Gone)), func(s string) bool { return !plainName.MatchString(s) }), " ")
 	a, err := host.Inspect(ctx, h, host.Script{What: "search for stale references",
 		Text: fmt.Sprintf("GONE='%s' ROOT='%s'\n", gone, root) + at.Script(lookText)})
@@ -56,20 +57,20 @@ func (c Cluster) look(ctx context.Context, h host.Host, at layout.Layout, root s
 		case "words":
 			seen, cut := words(h.Name(), string(body))
 			if out = append(out, seen...); cut {
-				notAsked = append(notAsked, h.Name()+": its files contain more addresses than are checked")
+				notChecked = append(notChecked, h.Name()+": its files contain more addresses than are checked")
 			}
 		case "kubeconfig":
 			m.Kind = Kubeconfig
 			seen, err := c.servers(body, m)
 			if out = append(out, seen...); err != nil {
-				notAsked = append(notAsked, fmt.Sprintf("%s: %s cannot be read as a kubeconfig", h.Name(), path))
+				notChecked = append(notChecked, fmt.Sprintf("%s: %s cannot be read as a kubeconfig", h.Name(), path))
 			}
 		case "certificate":
 			m.Kind = Certificate
 			out = append(out, c.certified(body, m)...)
 		}
 	}
-	return out, notAsked, nil
+	return out, notChecked, nil
 }
 
 // words parses the output of look.sh. cutShort is true if it was truncated.

@@ -65,11 +65,11 @@ func TestLook(t *testing.T) {
 	if err := os.Symlink("loop", root+"/etc/cron.d/loop"); err != nil {
 		t.Fatal(err)
 	}
-	seen, not, err := prod().look(t.Context(), hosttest.Local("w1"), at, root)
+	seen, not, err := prod().searchHost(t.Context(), hosttest.Local("w1"), at, root)
 	if err != nil || len(not) > 0 {
 		t.Fatal(err, not)
 	}
-	r := Judge(prod(), seen, nil)
+	r := Evaluate(prod(), seen, nil)
 	var got []string
 	for _, ref := range r.Refs {
 		got = append(got, fmt.Sprintf("%s:%d %s", strings.TrimPrefix(ref.Place, root), ref.Line, ref.Names))
@@ -101,7 +101,7 @@ func TestEndlessWords(t *testing.T) {
 		fmt.Fprintf(&b, "192.0.%d.%d\n", i/250, i%250)
 	}
 	testenv.CreateFile(t, at.CNI.Conf+"/a", b.String(), 0o644)
-	_, not, err := prod().look(t.Context(), hosttest.Local("w1"), at, root)
+	_, not, err := prod().searchHost(t.Context(), hosttest.Local("w1"), at, root)
 	if err != nil || len(not) != 1 || !strings.Contains(not[0], "more addresses than are checked") {
 		t.Errorf("%v, %q", err, not)
 	}

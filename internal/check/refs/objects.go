@@ -34,12 +34,12 @@ var namespaces = []string{"kube-system", "kube-public"}
 
 // InObjects searches the endpoints of the kubernetes Service, the ConfigMaps in the system namespaces and, if secrets is set, all
 // Secrets.
-func (c Cluster) InObjects(ctx context.Context, api API, secrets bool) (out []Mention, notAsked []string) {
+func (c Cluster) InObjects(ctx context.Context, api API, secrets bool) (out []Mention, notChecked []string) {
 	ctx, cancel := context.WithTimeout(ctx, objectsTimeout)
 	defer cancel()
 	note := func(err error) {
 		if err != nil {
-			notAsked = append(notAsked, err.Error())
+			notChecked = append(notChecked, err.Error())
 		}
 	}
 	var slice discoveryv1.EndpointSlice
@@ -62,7 +62,7 @@ func (c Cluster) InObjects(ctx context.Context, api API, secrets bool) (out []Me
 		}))
 	}
 	if !secrets {
-		return out, notAsked
+		return out, notChecked
 	}
 	note(pages(ctx, api, "/api/v1/secrets", func(text []byte) (string, error) {
 		var list corev1.SecretList
@@ -74,7 +74,7 @@ func (c Cluster) InObjects(ctx context.Context, api API, secrets bool) (out []Me
 		}
 		return list.Continue, err
 	}))
-	return out, notAsked
+	return out, notChecked
 }
 
 // records are quorate's own ConfigMaps, which name removed hosts on purpose.
@@ -126,7 +126,7 @@ func pages(ctx context.Context, api API, path string, take func([]byte) (string,
 
 // InWorkloads returns the fixed API server addresses of workloads. One that is a single control plane node's, or a dropped
 // endpoint, is a problem even while it works.
-func InWorkloads(servers []kubeapi.FixedServer, fixed []model.FixedClient, searchErr error) (out []Mention, notAsked []string) {
+func InWorkloads(servers []kubeapi.FixedServer, fixed []model.FixedClient, searchErr error) (out []Mention, notChecked []string) {
 	for _, s := range servers {
 		m := Mention{Host: InCluster, Kind: Workload, Place: s.Workload, Name: strings.Trim(s.Host, "[]"), Port: s.Port}
 		for _, client := range fixed {
@@ -140,7 +140,7 @@ func InWorkloads(servers []kubeapi.FixedServer, fixed []model.FixedClient, searc
 		out = append(out, m)
 	}
 	if searchErr != nil {
-		notAsked = append(notAsked, "workloads: "+searchErr.Error())
+		notChecked = append(notChecked, "workloads: "+searchErr.Error())
 	}
-	return out, notAsked
+	return out, notChecked
 }

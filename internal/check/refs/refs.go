@@ -56,7 +56,7 @@ type Mention struct {
 	Why, Fix string
 }
 
-// Cluster is what Judge needs to know about a cluster.
+// Cluster is what Evaluate needs to know about a cluster.
 type Cluster struct {
 	Endpoint string             // the host:port that clients should use, or ""
 	Live     map[string]bool    // names and addresses of its hosts
@@ -94,9 +94,9 @@ type Report struct {
 // most is the maximum number of references that a report lists.
 const most = 200
 
-// Judge returns a report of the stale mentions. notAsked describes what could not be searched, and is copied into the report.
-func Judge(c Cluster, mentions []Mention, notAsked []string) Report {
-	r := Report{Refs: []Ref{}, NotChecked: append([]string{}, notAsked...)}
+// Evaluate returns a report of the stale mentions. notChecked describes what could not be searched, and is copied into the report.
+func Evaluate(c Cluster, mentions []Mention, notChecked []string) Report {
+	r := Report{Refs: []Ref{}, NotChecked: append([]string{}, notChecked...)}
 	c = c.withInferred(mentions)
 	for _, m := range mentions {
 		if why := cmp.Or(m.Why, c.stale(m)); why != "" {

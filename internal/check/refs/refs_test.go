@@ -72,14 +72,14 @@ func TestJudge(t *testing.T) {
 	m := Mention{Host: "w1", Kind: Cron, Place: "/etc/cron.d/x", Line: 3, Name: "10.0.0.13", Port: "6443"}
 	own := m
 	own.Place, own.Host = "/etc/own", "cp1"
-	r := Judge(prod(), []Mention{m, m, {Name: "10.0.0.11"}, own}, []string{"cp2: no answer"})
+	r := Evaluate(prod(), []Mention{m, m, {Name: "10.0.0.11"}, own}, []string{"cp2: no answer"})
 	if len(r.Refs) != 2 || r.Refs[0].Host != "cp1" || !strings.Contains(r.Refs[0].Fix, "quorate apply") || r.OK() || r.More != 0 {
 		t.Fatalf("%+v", r)
 	}
 	text := r.Text()
 	testenv.Contains(t, text, "w1: cron /etc/cron.d/x:3: 10.0.0.13:6443: cp3 left the cluster\n  fix: remove the line, or "+
 		"replace it with the endpoint (api.prod.example:8443)\n", "not checked: cp2: no answer\n")
-	if r = Judge(prod(), nil, nil); !r.OK() || r.Text() != "no problems found\n" {
+	if r = Evaluate(prod(), nil, nil); !r.OK() || r.Text() != "no problems found\n" {
 		t.Errorf("%+v", r)
 	}
 	var many []Mention
@@ -87,7 +87,7 @@ func TestJudge(t *testing.T) {
 		m.Line = i + 1
 		many = append(many, m)
 	}
-	if r = Judge(prod(), many, nil); len(r.Refs) != most || r.More != 7 || !strings.Contains(r.Text(), "7 more references") {
+	if r = Evaluate(prod(), many, nil); len(r.Refs) != most || r.More != 7 || !strings.Contains(r.Text(), "7 more references") {
 		t.Errorf("%d, %d", len(r.Refs), r.More)
 	}
 	for _, k := range []Kind{LoadBalancer, Kubeconfig, Unit, Manifest, Certificate, HostsFile, Cron, CNI, Settings, Member, Node, Endpoint,
@@ -132,7 +132,7 @@ func TestServers(t *testing.T) {
 		"no address":              {"local", "our CA", ""},
 	} {
 		seen, err := prod().servers([]byte(kubeconfig(at.server, at.ca)), Mention{Kind: Kubeconfig})
-		r := Judge(prod(), seen, nil)
+		r := Evaluate(prod(), seen, nil)
 		if err != nil || (at.why == "") != (len(r.Refs) == 0) || at.why != "" && !strings.Contains(r.Refs[0].Why, at.why) {
 			t.Errorf("%s: %v, %+v", name, err, r.Refs)
 		}
@@ -166,7 +166,7 @@ func TestObjects(t *testing.T) {
 		"/api/v1/secrets": secret,
 	}
 	seen, not := prod().InObjects(t.Context(), objects, false)
-	r := Judge(prod(), seen, not)
+	r := Evaluate(prod(), seen, not)
 	var got []string
 	for _, ref := range r.Refs {
 		got = append(got, ref.Place+" "+ref.Names)
@@ -176,15 +176,15 @@ func TestObjects(t *testing.T) {
 	if !slices.Equal(got, want) || len(not) > 0 {
 		t.Errorf("%q, %q", got, not)
 	}
-	if seen, not = prod().InObjects(t.Context(), objects, true); len(Judge(prod(), seen, not).Refs) != len(want)+1 {
+	if seen, not = prod().InObjects(t.Context(), objects, true); len(Evaluate(prod(), seen, not).Refs) != len(want)+1 {
 		t.Errorf("%+v", seen)
 	}
-	text := Judge(prod(), seen, not).Text()
+	text := Evaluate(prod(), seen, not).Text()
 	if strings.Contains(text, "hunter2") || !strings.Contains(text, "Secret shop/deploy kubeconfig: 10.0.0.13:6443") {
 		t.Errorf("%s", text)
 	}
 	delete(objects, "/api/v1/namespaces/kube-public/configmaps")
-	if _, not = prod().InObjects(t.Context(), objects, false); len(not) != 1 || Judge(prod(), nil, not).OK() {
+	if _, not = prod().InObjects(t.Context(), objects, false); len(not) != 1 || Evaluate(prod(), nil, not).OK() {
 		t.Errorf("what could not be read is not said: %q", not)
 	}
 }
@@ -198,7 +198,7 @@ func TestHere(t *testing.T) {
 	hosts := testenv.CreateFile(t, home+"/hosts", "127.0.0.1 localhost\n10.0.0.13 cp3\n", 0o644)
 	seen, not := prod().OnThisMachine(home, listed+":"+home+"/none", hosts)
 	var got []string
-	for _, ref := range Judge(prod(), seen, not).Refs {
+	for _, ref := range Evaluate(prod(), seen, not).Refs {
 		got = append(got, filepath.Base(ref.Place)+" "+ref.Names)
 	}
 	want := []string{"config cp3:6443", "else.conf 10.0.0.98:6443", "hosts 10.0.0.13", "hosts cp3"}

@@ -62,7 +62,7 @@ func (s Search) Gone(ob *observe.Observation) map[string]string {
 	return out
 }
 
-// cluster collects what Judge needs to know about the cluster.
+// cluster collects what Evaluate needs to know about the cluster.
 func (s Search) cluster(ob *observe.Observation, gone map[string]string) Cluster {
 	at := goal.LayoutOf(s.File)
 	c := Cluster{Endpoint: s.File.Spec.ControlPlaneEndpoint, Gone: gone, Live: map[string]bool{}, Own: map[[2]string]bool{},
@@ -108,14 +108,14 @@ func (s Search) cluster(ob *observe.Observation, gone map[string]string) Cluster
 func (s Search) Run(ctx context.Context, ob *observe.Observation, gone map[string]string, secrets bool) Report {
 	c := s.cluster(ob, gone)
 	var all []Mention
-	var notAsked []string
+	var notChecked []string
 	add := func(seen []Mention, not []string) {
-		all, notAsked = append(all, seen...), append(notAsked, not...)
+		all, notChecked = append(all, seen...), append(notChecked, not...)
 	}
 	var hosts []host.Host
 	for _, h := range s.File.SSHHosts() {
 		if err := ob.Facts[model.HostID(h.Name)].Err; err != nil {
-			notAsked = append(notAsked, err.Error())
+			notChecked = append(notChecked, err.Error())
 			continue
 		}
 		hosts = append(hosts, s.Hosts[model.HostID(h.Name)])
@@ -136,13 +136,13 @@ func (s Search) Run(ctx context.Context, ob *observe.Observation, gone map[strin
 	}
 	add(InWorkloads(ob.API.Workloads.Fixed, ob.Have.Fixed, ob.API.Workloads.Err))
 	if ob.Etcd.Err != nil {
-		notAsked = append(notAsked, fmt.Sprintf("etcd members: %v", ob.Etcd.Err))
+		notChecked = append(notChecked, fmt.Sprintf("etcd members: %v", ob.Etcd.Err))
 	}
 	api, err := s.API(ctx, ob)
 	if err != nil {
-		notAsked = append(notAsked, fmt.Sprintf("cluster objects: %v", err))
+		notChecked = append(notChecked, fmt.Sprintf("cluster objects: %v", err))
 	} else {
 		add(c.InObjects(ctx, api, secrets))
 	}
-	return Judge(c, all, notAsked)
+	return Evaluate(c, all, notChecked)
 }

@@ -27,8 +27,8 @@ var adoptedFrom = map[string]struct{ flavour, name string }{
 	FromUnits:   {FlavourSystemd, "systemd units"},
 }
 
-// judgeAdopted applies the rules for all adopted clusters.
-func judgeAdopted(r *report, c *Cluster) {
+// validateAdopted applies the rules for all adopted clusters.
+func validateAdopted(r *report, c *Cluster) {
 	a := c.Spec.Adopted
 	if len(a.Hosts) == 0 {
 		r.bad("spec.adopted.hosts", "the adopted hosts", "missing; removed hosts stay on this list")
@@ -36,24 +36,24 @@ func judgeAdopted(r *report, c *Cluster) {
 	if from, known := adoptedFrom[a.From]; known && flavours[c.Spec.Kubernetes.Flavour] != flavours[from.flavour] {
 		r.bad("spec.kubernetes.flavour", from.flavour, "the cluster was adopted from %s", from.name)
 	}
-	judgeAdoptedLists(r, a)
-	judgeAdoptedImages(r, c)
+	validateAdoptedLists(r, a)
+	validateAdoptedImages(r, c)
 	if c.Spec.ImageRepository != "" {
 		r.bad("spec.imageRepository", "spec.adopted.imageRepository instead", "an adopted cluster keeps its existing image names")
 	}
-	judgeKeys(r, "Paths", a.Paths, func(value string) (string, string) {
+	validateKeys(r, "Paths", a.Paths, func(value string) (string, string) {
 		if !path.IsAbs(value) || path.Clean(value) != value || strings.ContainsAny(value, " \t\n\"'\\$;") {
 			return "an absolute path without spaces", " is not valid"
 		}
 		return "", ""
 	})
-	judgeKeys(r, "Ports", a.Ports, func(value string) (string, string) {
+	validateKeys(r, "Ports", a.Ports, func(value string) (string, string) {
 		if n, err := strconv.ParseUint(value, 10, 16); err != nil || n == 0 {
 			return "1 to 65535", " is not a port"
 		}
 		return "", ""
 	})
-	judgeKeys(r, "Units", a.Units, func(value string) (string, string) {
+	validateKeys(r, "Units", a.Units, func(value string) (string, string) {
 		if value == "" || strings.HasSuffix(value, ".service") || strings.ContainsAny(value, " /\t\n\"'\\$;") {
 			return "a unit name without .service", " is not valid"
 		}
@@ -61,8 +61,8 @@ func judgeAdopted(r *report, c *Cluster) {
 	})
 }
 
-// judgeAdoptedKubeadm applies the rules for a cluster that was adopted from kubeadm.
-func judgeAdoptedKubeadm(r *report, c *Cluster) {
+// validateAdoptedKubeadm applies the rules for a cluster that was adopted from kubeadm.
+func validateAdoptedKubeadm(r *report, c *Cluster) {
 	a := c.Spec.Adopted
 	if a.EtcdUnit {
 		for _, key := range []string{"etcdCA", "etcdCAKey", "etcdClient", "etcdClientKey"} {
@@ -76,15 +76,15 @@ func judgeAdoptedKubeadm(r *report, c *Cluster) {
 	if _, proxies := a.Runs[model.Nginx.String()]; len(a.Runs) > model.Ordinal(proxies) {
 		r.bad("spec.adopted.runs", "only "+model.Nginx.String(), "the other keys only apply to clusters with hand-written units")
 	}
-	judgeLocal(r, c)
+	validateLocal(r, c)
 }
 
-func judgeKeys(r *report, name string, given map[string]string, wrong func(string) (expected, problem string)) {
+func validateKeys(r *report, name string, given map[string]string, wrong func(string) (expected, problem string)) {
 	known := AdoptedKeys(name)
 	for _, key := range sorted(given) {
 		at := child("spec.adopted."+strings.ToLower(name), key)
 		if !slices.Contains(known, key) {
-			r.bad(at, oneOf(known), "unknown key%s", meant(key, known))
+			r.bad(at, oneOf(known), "unknown key%s", didYouMean(key, known))
 		} else if expected, problem := wrong(given[key]); expected != "" {
 			r.bad(at, expected, "%s%s", shown(given[key]), problem)
 		}

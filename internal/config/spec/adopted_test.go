@@ -24,7 +24,7 @@ spec:
     - {name: w1, address: 192.0.2.21, roles: [worker]}
 `
 	const external, e1 = "  etcd: {topology: external}\n  adopted: {from: kubeadm, ", "    - {name: e1, address: 192.0.2.31, roles: [etcd]}\n"
-	for _, c := range []struct{ old, new, says string }{
+	for _, c := range []struct{ old, new, message string }{
 		{"", "", ""},
 		{"kind: external", "kind: nginx", ""},
 		// A cluster runs with settings that a new one may not have.
@@ -61,6 +61,6 @@ spec:
 			text = strings.Replace(text, "  adopted: {from: kubeadm, hosts: [cp1]}\n", "", 1)
 		}
 		_, _, err := Parse("cluster.yaml", []byte(text))
-		expectError(t, c.old+" as "+c.new, err, c.says)
+		expectError(t, c.old+" as "+c.new, err, c.message)
 	}
 }

@@ -32,7 +32,7 @@ func (s Spec) CPUArchs() (all []string) {
 	return all
 }
 
-func judgeArch(r *report, path string, h Host) {
+func validateArch(r *report, path string, h Host) {
 	if h.CPUArch() == "" {
 		r.bad(path, "amd64 or arm64", "there are no binaries for %s", shown(h.Arch))
 	}

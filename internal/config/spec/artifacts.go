@@ -20,23 +20,23 @@ func ArtifactKeys() (hosts, components []string) {
 // repositoryName matches a registry with an optional port and path.
 var repositoryName = regexp.MustCompile(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]{1,5})?(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$`)
 
-func judgeRepository(r *report, c *Cluster) {
+func validateRepository(r *report, c *Cluster) {
 	if s := c.Spec.ImageRepository; s != "" && !repositoryName.MatchString(s) {
 		r.bad("spec.imageRepository", "a registry and a path in it, such as registry.example.com/k8s, without https:// and without a tag",
 			"%s is not valid", shown(s))
 	}
 }
 
-func judgeArtifacts(r *report, a Artifacts, plugin bool) {
+func validateArtifacts(r *report, a Artifacts, plugin bool) {
 	const path = "spec.artifacts"
 	hosts, components := ArtifactKeys()
 	for _, host := range sorted(a.BaseURLs) {
 		here := child(path+".baseURLs", host)
 		if !slices.Contains(hosts, host) {
-			r.bad(here, oneOf(hosts), "unknown host%s", meant(host, hosts))
+			r.bad(here, oneOf(hosts), "unknown host%s", didYouMean(host, hosts))
 			continue
 		}
-		judgeBaseURL(r, here, a.BaseURLs[host])
+		validateBaseURL(r, here, a.BaseURLs[host])
 	}
 	for _, name := range sorted(a.Versions) {
 		here, version := child(path+".versions", name), a.Versions[name]
@@ -44,7 +44,7 @@ func judgeArtifacts(r *report, a Artifacts, plugin bool) {
 		case name == "kubernetes":
 			r.note(Issue{Path: here, Problem: "this is set by spec.kubernetes.version", Next: "remove it"})
 		case !slices.Contains(components, name):
-			r.bad(here, oneOf(components), "unknown component%s", meant(name, components))
+			r.bad(here, oneOf(components), "unknown component%s", didYouMean(name, components))
 		case version == "":
 			r.bad(here, "a version", "missing")
 		case !componentVersion.MatchString(version):
@@ -72,8 +72,8 @@ func judgeArtifacts(r *report, a Artifacts, plugin bool) {
 	}
 }
 
-// judgeBaseURL checks a mirror's URL. It never prints one that may contain a password.
-func judgeBaseURL(r *report, path, s string) {
+// validateBaseURL checks a mirror's URL. It never prints one that may contain a password.
+func validateBaseURL(r *report, path, s string) {
 	u, err := url.Parse(s)
 	switch {
 	case err == nil && u.User != nil, strings.Contains(s, "@"):

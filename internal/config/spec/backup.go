@@ -92,7 +92,7 @@ func baseName(path string) string {
 // privateKey matches age and PEM private keys, which no message may repeat.
 var privateKey = regexp.MustCompile(`(?i)AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY-----`)
 
-func judgeBackup(r *report, b *Backup) {
+func validateBackup(r *report, b *Backup) {
 	const at = "spec.keep.backup"
 	switch {
 	case b.S3 == nil && b.Directory == "":
@@ -100,15 +100,15 @@ func judgeBackup(r *report, b *Backup) {
 	case b.S3 != nil && b.Directory != "":
 		r.bad(at+".directory", "either s3 or directory", "backups have one location")
 	case b.S3 != nil:
-		judgeBucket(r, at+".s3", b.S3)
+		validateBucket(r, at+".s3", b.S3)
 	default:
-		judgeDirectory(r, at+".directory", b.Directory)
+		validateDirectory(r, at+".directory", b.Directory)
 	}
 	if len(b.Recipients) == 0 {
 		r.bad(at+".recipients", "at least one public key, such as age1…", "missing")
 	}
 	for i, key := range b.Recipients {
-		judgeRecipient(r, fmt.Sprintf("%s.recipients[%d]", at, i), key)
+		validateRecipient(r, fmt.Sprintf("%s.recipients[%d]", at, i), key)
 		if postQuantum(key) != postQuantum(b.Recipients[0]) {
 			r.bad(at+".recipients", "keys of one kind", "age cannot encrypt to both post-quantum and other keys")
 		}
@@ -117,8 +117,8 @@ func judgeBackup(r *report, b *Backup) {
 
 func postQuantum(recipient string) bool { return strings.HasPrefix(recipient, "age1pq1") }
 
-// judgeRecipient never shows the value, which may be a secret that was pasted by mistake.
-func judgeRecipient(r *report, at, key string) {
+// validateRecipient never shows the value, which may be a secret that was pasted by mistake.
+func validateRecipient(r *report, at, key string) {
 	if privateKey.MatchString(key) {
 		r.note(Issue{Path: at, Problem: "this is a private key, which must stay outside the cluster",
 			Next: "write its public key instead, and make a new pair if this file was shared"})
@@ -134,10 +134,10 @@ func isRecipient(key string) bool {
 	return errSSH == nil && strings.HasPrefix(key, "ssh-") || errClassic == nil || errHybrid == nil
 }
 
-func judgeHistory(r *report, k *Keep) {
+func validateHistory(r *report, k *Keep) {
 	const at, leastMiB, mostMiB = "spec.keep.history.", 64, 1 << 20
 	h := k.History
-	judgeCount(r, at+"hours", h.Hours)
+	validateCount(r, at+"hours", h.Hours)
 	if h.MaxMiB < leastMiB || h.MaxMiB > mostMiB {
 		r.bad(at+"maxMiB", fmt.Sprintf("a number from %d to %d", leastMiB, mostMiB), "%d is out of range", h.MaxMiB)
 	}

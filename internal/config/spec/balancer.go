@@ -12,17 +12,17 @@ import (
 // would read in its own way.
 var interfaceName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,14}$`)
 
-// judgeBalancer checks what stands in front of the API servers, and the hosts
+// validateBalancer checks what stands in front of the API servers, and the hosts
 // that it runs on.
-func judgeBalancer(r *report, c *Cluster) {
+func validateBalancer(r *report, c *Cluster) {
 	const path = "spec.loadBalancer"
 	lb := c.Spec.LoadBalancer
-	judgeBalancerRoles(r, c)
+	validateBalancerRoles(r, c)
 	if lb.VIP != nil {
-		judgeVIP(r, c, path+".vip", lb.VIP)
+		validateVIP(r, c, path+".vip", lb.VIP)
 	}
 	if lb.HAProxy != nil && lb.Kind == HAProxyBalancer {
-		judgeHAProxy(r, path+".haproxy", lb.HAProxy)
+		validateHAProxy(r, path+".haproxy", lb.HAProxy)
 	}
 	switch {
 	case lb.Kind == HAProxyBalancer && lb.VIP == nil:
@@ -35,7 +35,7 @@ func judgeBalancer(r *report, c *Cluster) {
 	}
 }
 
-func judgeBalancerRoles(r *report, c *Cluster) {
+func validateBalancerRoles(r *report, c *Cluster) {
 	lb := c.Spec.LoadBalancer
 	for i, h := range c.Spec.Hosts {
 		path := item("spec.hosts", i) + ".roles"
@@ -60,7 +60,7 @@ func judgeBalancerRoles(r *report, c *Cluster) {
 	}
 }
 
-func judgeVIP(r *report, c *Cluster, path string, v *VIP) {
+func validateVIP(r *report, c *Cluster, path string, v *VIP) {
 	p, err := netip.ParsePrefix(v.Address)
 	switch {
 	case v.Address == "":
@@ -71,8 +71,8 @@ func judgeVIP(r *report, c *Cluster, path string, v *VIP) {
 		r.bad(path+".address", "an address in the same IP family as the hosts", "%s is %s", shown(v.Address), family(p.Addr()))
 	case p.Addr().Is6() && v.PasswordFile != "":
 		r.bad(path+".passwordFile", "no password", "VRRP over IPv6 has no authentication")
-	case judgeMember(r, path+".address", p.Addr().String()):
-		judgeVIPAddress(r, c, path+".address", p)
+	case validateMember(r, path+".address", p.Addr().String()):
+		validateVIPAddress(r, c, path+".address", p)
 	}
 	if v.Interface != "" && !interfaceName.MatchString(v.Interface) {
 		r.bad(path+".interface", "the name of a network interface, such as eth0", "%s is not valid", shown(v.Interface))
@@ -96,8 +96,8 @@ func judgeVIP(r *report, c *Cluster, path string, v *VIP) {
 	}
 }
 
-// judgeVIPAddress checks that the address is free, and next to the hosts'.
-func judgeVIPAddress(r *report, c *Cluster, path string, p netip.Prefix) {
+// validateVIPAddress checks that the address is free, and next to the hosts'.
+func validateVIPAddress(r *report, c *Cluster, path string, p netip.Prefix) {
 	near := false
 	for i, h := range c.Spec.Hosts {
 		for _, a := range addresses(item("spec.hosts", i), h) {
@@ -110,7 +110,7 @@ func judgeVIPAddress(r *report, c *Cluster, path string, p netip.Prefix) {
 		}
 	}
 	for _, of := range Ranges(c.Spec.Network.PodCIDR + "," + c.Spec.Network.ServiceCIDR) {
-		hasHost := slices.ContainsFunc(c.Spec.Hosts, func(h Host) bool { // judgeApart reports that
+		hasHost := slices.ContainsFunc(c.Spec.Hosts, func(h Host) bool { // validateApart reports that
 			a, err := netip.ParseAddr(h.InternalAddress)
 			return err == nil && of.Contains(a)
 		})
@@ -124,7 +124,7 @@ func judgeVIPAddress(r *report, c *Cluster, path string, p netip.Prefix) {
 	}
 }
 
-func judgeHAProxy(r *report, path string, o *HAProxy) {
+func validateHAProxy(r *report, path string, o *HAProxy) {
 	for _, v := range []struct {
 		key          string
 		n, low, high int
@@ -143,8 +143,8 @@ func judgeHAProxy(r *report, path string, o *HAProxy) {
 	}
 }
 
-// judgeHAProxyPort checks the endpoint's port on the hosts that balance.
-func judgeHAProxyPort(r *report, c *Cluster, path string, port int) {
+// validateHAProxyPort checks the endpoint's port on the hosts that balance.
+func validateHAProxyPort(r *report, c *Cluster, path string, port int) {
 	taken := map[string]string{"22": "SSH"}
 	if o := c.Spec.LoadBalancer.HAProxy; o != nil {
 		taken[strconv.Itoa(o.StatsPort)] = "the HAProxy statistics page"

@@ -79,13 +79,13 @@ func (h Host) Has(role string) bool { return slices.Contains(h.Roles, role) }
 // Endpoint returns the host:port at which nodes reach the API servers. That is spec.controlPlaneEndpoint or, without one, each node's
 // loopback (kind local) or the first control plane node.
 func (c *Cluster) Endpoint() string {
-	switch masters := c.ControlPlanes(); {
-	case c.Spec.ControlPlaneEndpoint != "" || len(masters) == 0:
+	switch controlPlanes := c.ControlPlanes(); {
+	case c.Spec.ControlPlaneEndpoint != "" || len(controlPlanes) == 0:
 		return c.Spec.ControlPlaneEndpoint
 	case c.Spec.LoadBalancer.Kind == LocalBalancer:
 		return net.JoinHostPort(layout.Loopback, c.Spec.apiPort())
 	default:
-		return net.JoinHostPort(masters[0].Internal(), c.Spec.apiPort())
+		return net.JoinHostPort(controlPlanes[0].Internal(), c.Spec.apiPort())
 	}
 }
 

@@ -21,24 +21,24 @@ var flagName = regexp.MustCompile(`^[a-z0-9][a-zA-Z0-9-]*$`)
 // ComponentNames are the keys that spec.components may have.
 func ComponentNames() []string { return tagged[Spec]("Components", "keys") }
 
-func judgeFlags(r *report, components map[string]Component) {
+func validateFlags(r *report, components map[string]Component) {
 	known := ComponentNames()
 	for _, name := range sorted(components) {
 		path := child("spec.components", name)
 		if !slices.Contains(known, name) {
-			r.bad(path, oneOf(known), "unknown component%s", meant(name, known))
+			r.bad(path, oneOf(known), "unknown component%s", didYouMean(name, known))
 			continue
 		}
-		judgeArgs(r, path+".extraArgs", name, components[name].ExtraArgs)
-		judgeEnvs(r, path+".extraEnvs", name, components[name].ExtraEnvs)
-		judgeVolumes(r, path+".extraVolumes", name, components[name].ExtraVolumes)
+		validateArgs(r, path+".extraArgs", name, components[name].ExtraArgs)
+		validateEnvs(r, path+".extraEnvs", name, components[name].ExtraEnvs)
+		validateVolumes(r, path+".extraVolumes", name, components[name].ExtraVolumes)
 	}
 }
 
-func judgeArgs(r *report, at, component string, args map[string]Values) {
+func validateArgs(r *report, at, component string, args map[string]Values) {
 	for _, flag := range sorted(args) {
 		here, values := child(at, flag), args[flag]
-		if len(values) == 0 && judgeFlag(r, here, component, flag, "") { // in an adopted cluster, this removes the flag
+		if len(values) == 0 && validateFlag(r, here, component, flag, "") { // in an adopted cluster, this removes the flag
 			r.badIfNew(here, "a value, or a list of values", "it has no value")
 		}
 		for i, value := range values {
@@ -46,16 +46,16 @@ func judgeArgs(r *report, at, component string, args map[string]Values) {
 			if len(values) > 1 {
 				path = item(here, i)
 			}
-			if judgeFlag(r, path, component, flag, value) {
-				judgeValue(r, path, component, flag, value)
+			if validateFlag(r, path, component, flag, value) {
+				validateValue(r, path, component, flag, value)
 			}
 		}
 		warnRepeated(r, here, component, flag, values)
 	}
 }
 
-// judgeFlag reports whether the file may set the flag.
-func judgeFlag(r *report, path, component, flag, value string) bool {
+// validateFlag reports whether the file may set the flag.
+func validateFlag(r *report, path, component, flag, value string) bool {
 	bare := strings.TrimLeft(flag, "-")
 	reason, isOwned := owned[component][bare]
 	switch {
@@ -72,7 +72,7 @@ func judgeFlag(r *report, path, component, flag, value string) bool {
 		r.bad(path, "text on one line", "%U in its value", firstControl(value))
 	case len(r.flags[component]) > 0 && !slices.Contains(r.flags[component], flag):
 		r.bad(path, "one of its flags: "+component+" --help", "%s has no flag %s in this version%s", component, shown(flag),
-			meant(flag, r.flags[component]))
+			didYouMean(flag, r.flags[component]))
 	default:
 		warnInsecure(r, path, component, flag, value)
 		return true
@@ -85,32 +85,32 @@ func firstControl(s string) rune {
 	return r
 }
 
-// meant returns "; did you mean x?", or "" if no candidate is close.
-func meant(word string, candidates []string) string {
+// didYouMean returns "; did you mean x?", or "" if no candidate is close.
+func didYouMean(word string, candidates []string) string {
 	if near := nearest(word, candidates); near != "" {
 		return "; did you mean " + near + "?"
 	}
 	return ""
 }
 
-// judgeConfigurations decodes the component configurations strictly into Kubernetes' own types, and checks them.
-func judgeConfigurations(r *report, c *Cluster) {
+// validateConfigurations decodes the component configurations strictly into Kubernetes' own types, and checks them.
+func validateConfigurations(r *report, c *Cluster) {
 	var k kubelet.KubeletConfiguration
-	judgeConfiguration(r, "kubeletConfiguration", c.Spec.KubeletConfiguration, &k, kubelet.SchemeGroupVersion.String())
-	judgeKubelet(r, c, &k)
+	validateConfiguration(r, "kubeletConfiguration", c.Spec.KubeletConfiguration, &k, kubelet.SchemeGroupVersion.String())
+	validateKubelet(r, c, &k)
 	for i, server := range c.Spec.clusterDNS() {
 		if _, err := netip.ParseAddr(server); err != nil {
 			r.bad(item("spec.kubeletConfiguration.clusterDNS", i), "an IP address", "%s is not valid", shown(server))
 		}
 	}
-	judgeConfiguration(r, "kubeSchedulerConfiguration", c.Spec.KubeSchedulerConfiguration, &scheduler.KubeSchedulerConfiguration{},
+	validateConfiguration(r, "kubeSchedulerConfiguration", c.Spec.KubeSchedulerConfiguration, &scheduler.KubeSchedulerConfiguration{},
 		scheduler.SchemeGroupVersion.String())
 	var p kubeproxy.KubeProxyConfiguration
-	judgeConfiguration(r, "kubeProxyConfiguration", c.Spec.KubeProxyConfiguration, &p, kubeproxy.SchemeGroupVersion.String())
-	judgeSyncPeriods(r, string(c.Spec.Network.ProxyMode), &p)
+	validateConfiguration(r, "kubeProxyConfiguration", c.Spec.KubeProxyConfiguration, &p, kubeproxy.SchemeGroupVersion.String())
+	validateSyncPeriods(r, string(c.Spec.Network.ProxyMode), &p)
 }
 
-func judgeConfiguration(r *report, key string, given map[string]any, into any, apiVersion string) {
+func validateConfiguration(r *report, key string, given map[string]any, into any, apiVersion string) {
 	if len(given) == 0 {
 		return
 	}
@@ -122,8 +122,8 @@ func judgeConfiguration(r *report, key string, given map[string]any, into any, a
 			r.bad("spec."+key+"."+must[0], must[1], "does not match the type of this configuration")
 		}
 	}
-	judgeFields(r, "spec."+key+".", rulesOf(key, r.fields[key]), given)
-	judgeEntries(r, "spec."+key+".featureGates", r.gateState, given["featureGates"])
+	validateFields(r, "spec."+key+".", rulesOf(key, r.fields[key]), given)
+	validateEntries(r, "spec."+key+".featureGates", r.gateState, given["featureGates"])
 	warnTooNew(r, key, given)
 	warnInsecureFields(r, key, given)
 	for _, path := range sorted(ownedFields[key]) {

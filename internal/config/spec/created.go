@@ -7,9 +7,9 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 )
 
-// judgeCreated applies the rules for all clusters that quorate creates.
-func judgeCreated(r *report, c *Cluster) {
-	judgeComplete(r, c)
+// validateCreated applies the rules for all clusters that quorate creates.
+func validateCreated(r *report, c *Cluster) {
+	validateComplete(r, c)
 	s := c.Spec
 	if v := s.Kubernetes.Version; release.Set(v) != nil && release.Minor(v) < release.OldestCreatable {
 		r.bad("spec.kubernetes.version", fmt.Sprintf("1.%d or newer", release.OldestCreatable),
@@ -26,8 +26,8 @@ func judgeCreated(r *report, c *Cluster) {
 	if s.Network.HasPlugin() && s.Network.HasIPv6() {
 		r.bad("spec.network.cni", ownManifest, "%s can only be installed on IPv4 clusters that quorate created", s.Network.CNI)
 	}
-	judgeRepository(r, c)
-	judgeEmulation(r, c)
+	validateRepository(r, c)
+	validateEmulation(r, c)
 	if r.origins.Kubeadm() && s.Network.ProxyMode != "nftables" && s.Artifacts.Source != "upstream" && s.ImageRepository == "" {
 		r.bad("spec.network.proxyMode", "nftables, or artifacts.source: upstream, or an imageRepository",
 			"a kube-proxy image built from Go modules lacks the binaries for %s", shown(s.Network.ProxyMode))

@@ -26,7 +26,7 @@ func ownEnv(component, name string) string {
 	return ""
 }
 
-func judgeEnvs(r *report, at, component string, envs []Env) {
+func validateEnvs(r *report, at, component string, envs []Env) {
 	seen := map[string]bool{}
 	for i, e := range envs {
 		here := item(at, i)
@@ -59,7 +59,7 @@ var podVolumes = strings.Fields(`k8s-certs ca-certs kubeconfig etcd-certs etcd-d
 
 var pathTypes = tagged[Volume]("PathType", "enum")
 
-func judgeVolumes(r *report, at, component string, volumes []Volume) {
+func validateVolumes(r *report, at, component string, volumes []Volume) {
 	names, mounts := map[string]bool{}, map[string]bool{}
 	absolute := func(where, p string) {
 		if !path.IsAbs(p) || path.Clean(p) != p || p == "/" || strings.ContainsFunc(p, unicode.IsControl) {
@@ -77,7 +77,7 @@ func judgeVolumes(r *report, at, component string, volumes []Volume) {
 			r.bad(here+".name", "another name", "%s is given twice", v.Name)
 		}
 		if v.PathType != "" && !slices.Contains(pathTypes, v.PathType) {
-			r.bad(here+".pathType", oneOf(pathTypes), "unknown pathType %s%s", shown(v.PathType), meant(v.PathType, pathTypes))
+			r.bad(here+".pathType", oneOf(pathTypes), "unknown pathType %s%s", shown(v.PathType), didYouMean(v.PathType, pathTypes))
 		}
 		absolute(here+".hostPath", v.HostPath)
 		absolute(here+".mountPath", v.MountPath)

@@ -30,7 +30,7 @@ func (d Drills) Budget(measure string) time.Duration {
 	return most
 }
 
-func judgeDrills(r *report, c *Cluster) {
+func validateDrills(r *report, c *Cluster) {
 	d := c.Spec.Drills
 	for _, name := range slices.Sorted(maps.Keys(d.Budgets)) {
 		if d.Budget(name) <= 0 {

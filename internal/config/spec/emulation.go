@@ -35,7 +35,7 @@ func (s Spec) Effective() Spec {
 	return s
 }
 
-func judgeEmulation(r *report, c *Cluster) {
+func validateEmulation(r *report, c *Cluster) {
 	const path = "spec.upgrade.emulate"
 	older, before := c.Spec.Emulated(), release.Minor(c.Spec.Kubernetes.Version)-1
 	switch {

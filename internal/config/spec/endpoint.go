@@ -29,14 +29,14 @@ var usedPorts = func() map[int]string {
 	return out
 }()
 
-// judgeEndpoint checks controlPlaneEndpoint, formerEndpoints and certSANs.
-func judgeEndpoint(r *report, c *Cluster) {
+// validateEndpoint checks controlPlaneEndpoint, formerEndpoints and certSANs.
+func validateEndpoint(r *report, c *Cluster) {
 	const path, example = "spec.controlPlaneEndpoint", "name:port such as api.prod.internal:8443"
 	s := c.Spec.ControlPlaneEndpoint
 	host, port, err := net.SplitHostPort(s)
 	switch {
 	case c.Spec.LoadBalancer.Kind == NoBalancer:
-		judgeNoBalancer(r, c)
+		validateNoBalancer(r, c)
 	case c.Spec.LoadBalancer.Kind == LocalBalancer && s == "":
 	case s == "":
 		r.bad(path, example+"; or loadBalancer: {kind: none} for a single control plane node that all clients use directly", "missing")
@@ -45,13 +45,13 @@ func judgeEndpoint(r *report, c *Cluster) {
 	case err != nil:
 		r.instead(path, endpointIn(s), example, "%s is not name:port", shown(s))
 	default:
-		judgeEndpointHost(r, c, path, host)
-		judgeEndpointPort(r, c, path, port)
+		validateEndpointHost(r, c, path, host)
+		validateEndpointPort(r, c, path, port)
 		if !r.origins.Cloned(model.Kubelet) { // hand-written units come with their own node-local load balancer
-			judgeLoopbackEndpoint(r, c, path, host, port)
+			validateLoopbackEndpoint(r, c, path, host, port)
 		}
 	}
-	judgeFormer(r, c)
+	validateFormer(r, c)
 	for i, san := range c.Spec.CertSANs {
 		name := strings.TrimPrefix(san, "*.")
 		if _, err := netip.ParseAddr(san); err != nil && (looksLikeIP(san) || !isSubdomain(name)) {
@@ -69,8 +69,8 @@ func endpointIn(s string) string {
 	return ""
 }
 
-// judgeFormer checks the former endpoints, which keep working beside the current one.
-func judgeFormer(r *report, c *Cluster) {
+// validateFormer checks the former endpoints, which keep working beside the current one.
+func validateFormer(r *report, c *Cluster) {
 	for i, e := range c.Spec.FormerEndpoints {
 		at := item("spec.formerEndpoints", i)
 		host, port, err := net.SplitHostPort(e)
@@ -87,8 +87,8 @@ func judgeFormer(r *report, c *Cluster) {
 	}
 }
 
-// judgeNoBalancer checks a cluster without a load balancer, where all clients use the only control plane node.
-func judgeNoBalancer(r *report, c *Cluster) {
+// validateNoBalancer checks a cluster without a load balancer, where all clients use the only control plane node.
+func validateNoBalancer(r *report, c *Cluster) {
 	const instead = "a load balancer such as {kind: builtin}, with controlPlaneEndpoint: api.prod.internal:8443"
 	if s := c.Spec.ControlPlaneEndpoint; s != "" {
 		r.bad("spec.loadBalancer.kind", "builtin or nginx, or no controlPlaneEndpoint", "nothing would route from the endpoint %s to the "+
@@ -100,7 +100,7 @@ func judgeNoBalancer(r *report, c *Cluster) {
 	}
 }
 
-func judgeEndpointHost(r *report, c *Cluster, path, host string) {
+func validateEndpointHost(r *report, c *Cluster, path, host string) {
 	_, err := netip.ParseAddr(host)
 	vip := c.Spec.VIPAddress()
 	_, isHost := c.Host(host)
@@ -114,19 +114,19 @@ func judgeEndpointHost(r *report, c *Cluster, path, host string) {
 	}
 }
 
-func judgeEndpointPort(r *report, c *Cluster, path, port string) {
+func validateEndpointPort(r *report, c *Cluster, path, port string) {
 	n, err := strconv.ParseUint(port, 10, 16)
 	if err != nil || n == 0 {
 		r.bad(path, "1 to 65535, such as 8443", "%s is not a port", shown(port))
 		return
 	}
 	if c.Spec.LoadBalancer.Kind == HAProxyBalancer {
-		judgeHAProxyPort(r, c, path, int(n))
+		validateHAProxyPort(r, c, path, int(n))
 	}
 }
 
-// judgeLoopbackEndpoint checks the endpoint of a node-local load balancer that quorate installs.
-func judgeLoopbackEndpoint(r *report, c *Cluster, path, host, port string) {
+// validateLoopbackEndpoint checks the endpoint of a node-local load balancer that quorate installs.
+func validateLoopbackEndpoint(r *report, c *Cluster, path, host, port string) {
 	if !c.Spec.LoadBalancer.OnEveryHost() {
 		return
 	}

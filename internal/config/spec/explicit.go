@@ -45,8 +45,8 @@ func (d *decoder) explicitZero(n *yaml.Node, f field, v reflect.Value, path stri
 	}
 }
 
-// judgeEmptyOverrides reports an empty value in a host's ssh section that would be replaced with the one in spec.ssh.
-func judgeEmptyOverrides(r *report, path string, all SSH) {
+// validateEmptyOverrides reports an empty value in a host's ssh section that would be replaced with the one in spec.ssh.
+func validateEmptyOverrides(r *report, path string, all SSH) {
 	for _, f := range fieldsOf(reflect.TypeOf(all)) {
 		here := child(path, f.key)
 		if r.empty[here] && !reflect.ValueOf(all).FieldByIndex(f.index).IsZero() {

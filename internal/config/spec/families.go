@@ -157,8 +157,8 @@ func families(ranges []netip.Prefix) string {
 	return strings.Join(lists.Map(ranges, func(p netip.Prefix) string { return family(p.Addr()) }), " and ")
 }
 
-// judgeFamilies: hosts speak the first family of the ranges with each other, and nodes have the second too.
-func judgeFamilies(r *report, c *Cluster, pods, services []netip.Prefix) {
+// validateFamilies: hosts speak the first family of the ranges with each other, and nodes have the second too.
+func validateFamilies(r *report, c *Cluster, pods, services []netip.Prefix) {
 	// A network plugin of others may take its ranges from elsewhere.
 	if before := len(r.issues); families(pods) != families(services) {
 		r.badIfNew("spec.network.serviceCIDR", "the same IP families in the same order", "it is %s, and podCIDR is %s", families(services),
@@ -179,7 +179,7 @@ func judgeFamilies(r *report, c *Cluster, pods, services []netip.Prefix) {
 		switch node := h.Has(RoleControlPlane) || h.Has(RoleWorker); {
 		case h.SecondAddress == "" && node && len(services) == 2 && !c.IsFound(h.Name):
 			r.bad(path, "its "+family(services[1].Addr())+" address, for dual stack", "missing")
-		case h.SecondAddress == "" || !judgeMember(r, path, h.SecondAddress):
+		case h.SecondAddress == "" || !validateMember(r, path, h.SecondAddress):
 		case netip.MustParseAddr(h.SecondAddress).Is6() == first.Is6():
 			r.bad(path, "an address of the other IP family", "%s is %s, like the primary ranges", h.SecondAddress, family(first))
 		default:

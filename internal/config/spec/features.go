@@ -9,8 +9,8 @@ func (r *report) require(f feature.Feature, path, expected string, args ...any) 
 	}
 }
 
-// judgeFeatures looks up each feature that the file uses in the table of package feature.
-func judgeFeatures(r *report, c *Cluster) {
+// validateFeatures looks up each feature that the file uses in the table of package feature.
+func validateFeatures(r *report, c *Cluster) {
 	s := c.Spec
 	if s.Hardened() {
 		r.require(feature.Hardening, "spec.security", SecurityPrivileged+", or flavour systemd", shown(s.Security))
@@ -41,12 +41,12 @@ func judgeFeatures(r *report, c *Cluster) {
 			r.require(feature.AddMember, item("spec.hosts", i)+".roles", "control-plane, worker or both", shown(h.Name))
 		}
 	}
-	judgeComponentFeatures(r, s)
-	judgeOIDCFeatures(r, s)
-	judgeBackupFeatures(r, s)
+	validateComponentFeatures(r, s)
+	validateOIDCFeatures(r, s)
+	validateBackupFeatures(r, s)
 }
 
-func judgeComponentFeatures(r *report, s Spec) {
+func validateComponentFeatures(r *report, s Spec) {
 	const whereItWasSet = "none: change it where it was set, as before"
 	for _, name := range sorted(s.Components) {
 		path, settings := child("spec.components", name), s.Components[name]
@@ -75,7 +75,7 @@ func judgeComponentFeatures(r *report, s Spec) {
 	}
 }
 
-func judgeOIDCFeatures(r *report, s Spec) {
+func validateOIDCFeatures(r *report, s Spec) {
 	check := func(flag string, f feature.Feature, next string) {
 		_, set := s.Components["kube-apiserver"].ExtraArgs[flag]
 		if why := f.Refusal(r.origins); set && why != "" {
@@ -87,7 +87,7 @@ func judgeOIDCFeatures(r *report, s Spec) {
 	check("oidc-signing-algs", feature.OIDCAlgorithms, "remove it")
 }
 
-func judgeBackupFeatures(r *report, s Spec) {
+func validateBackupFeatures(r *report, s Spec) {
 	why := feature.ScheduledBackup.Refusal(r.origins)
 	if why == "" || s.Keep == nil {
 		return

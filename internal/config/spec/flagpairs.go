@@ -6,8 +6,8 @@ import (
 
 // This file checks flags that are only valid together.
 
-// judgeLeaderElection checks that a leader gives up before its lease expires, and has time to retry before that.
-func judgeLeaderElection(r *report, component string, args map[string]Values) {
+// validateLeaderElection checks that a leader gives up before its lease expires, and has time to retry before that.
+func validateLeaderElection(r *report, component string, args map[string]Values) {
 	flags := [3]string{"leader-elect-lease-duration", "leader-elect-renew-deadline", "leader-elect-retry-period"}
 	times := [3]time.Duration{15 * time.Second, 10 * time.Second, 2 * time.Second}
 	path := ""

@@ -36,13 +36,13 @@ func TestLostFlags(t *testing.T) {
 	for i, of := range lists {
 		for _, earlier := range lists[:i+1] {
 			for line := range strings.Lines(earlier[1]) {
-				program, flag, _ := strings.Cut(strings.TrimSpace(line), " ")
+				binary, flag, _ := strings.Cut(strings.TrimSpace(line), " ")
 				version, has := of[0], strings.Contains(of[1], line)
-				if program == "etcd" {
+				if binary == "etcd" {
 					version, has = "3.6.8", true
 				}
-				if release.Lost(program, version, flag) == has {
-					t.Errorf("%s %s has --%s: %v; make versions says otherwise", program, version, flag, has)
+				if release.Lost(binary, version, flag) == has {
+					t.Errorf("%s %s has --%s: %v; make versions says otherwise", binary, version, flag, has)
 				}
 			}
 		}

@@ -93,8 +93,8 @@ func cipherSuites() []string {
 
 var octal = regexp.MustCompile(`^[-+]?0+[1-7][0-7]+$`)
 
-// judgeValue checks that a component accepts the value of a flag.
-func judgeValue(r *report, path, component, flag, value string) {
+// validateValue checks that a component accepts the value of a flag.
+func validateValue(r *report, path, component, flag, value string) {
 	kind := r.flagTypes[component][flag]
 	if by := typeRules[kind]; by != nil {
 		if i := by(value); i.Problem != "" {
@@ -170,7 +170,7 @@ func (r *report) controller(item string) Issue {
 	if item == "*" || known == nil || slices.Contains(known, name) {
 		return Issue{}
 	}
-	return Issue{Problem: "Kubernetes " + release.Series(version) + " has no controller " + shown(name) + meant(name, known)}
+	return Issue{Problem: "Kubernetes " + release.Series(version) + " has no controller " + shown(name) + didYouMean(name, known)}
 }
 
 // apisOutsideModule matches the keys of --runtime-config that are not groups of k8s.io/api: the core group, the shorthands such as
@@ -184,7 +184,7 @@ func (r *report) servedAPI(entry string) Issue {
 	parts, known := strings.Split(key, "/"), release.APIVersions(version)
 	if api := strings.Join(parts[:min(2, len(parts))], "/"); key != "" && known != nil && !apisOutsideModule.MatchString(key) &&
 		!slices.Contains(known, api) {
-		return Issue{Problem: "Kubernetes " + release.Series(version) + " has no API version " + shown(api) + meant(api, known)}
+		return Issue{Problem: "Kubernetes " + release.Series(version) + " has no API version " + shown(api) + didYouMean(api, known)}
 	}
 	return boolean(cmp.Or(strings.TrimSpace(value), "true"))
 }
@@ -212,8 +212,8 @@ func warnRepeated(r *report, path, component, flag string, values Values) {
 	}
 }
 
-// judgeEtcdTimes checks that an election takes at least five heartbeats.
-func judgeEtcdTimes(r *report, args map[string]Values) {
+// validateEtcdTimes checks that an election takes at least five heartbeats.
+func validateEtcdTimes(r *report, args map[string]Values) {
 	const path = "spec.components.etcd.extraArgs."
 	ms := func(flag string, usual int64) (n int64, known bool) {
 		if values := args[flag]; len(values) > 0 {

@@ -12,30 +12,30 @@ import (
 	"quorate.dev/quorate/internal/config/feature"
 )
 
-// judgeHosts checks each host, and that no two are the same machine.
-func judgeHosts(r *report, c *Cluster) {
+// validateHosts checks each host, and that no two are the same machine.
+func validateHosts(r *report, c *Cluster) {
 	names, reached, internal := map[string]string{}, map[string]string{}, map[string]string{}
-	judgeSSH(r, "spec.ssh", c.Spec.SSH)
+	validateSSH(r, "spec.ssh", c.Spec.SSH)
 	for i, h := range c.Spec.Hosts {
 		path := item("spec.hosts", i)
 		who := cmp.Or(h.Name, path)
-		judgeName(r, path+".name", h.Name)
+		validateName(r, path+".name", h.Name)
 		taken(r, names, path+".name", h.Name, path, "a unique name")
-		if judgeAddress(r, path, h) {
+		if validateAddress(r, path, h) {
 			s := c.HostSSH(h)
-			way := fmt.Sprintf("%s port %d by %s", h.Address, cmp.Or(s.Port, 22), s.Jump)
-			if owner, ok := reached[way]; ok {
+			route := fmt.Sprintf("%s port %d by %s", h.Address, cmp.Or(s.Port, 22), s.Jump)
+			if owner, ok := reached[route]; ok {
 				r.bad(path+".address", "a unique address", "%s is also used by %s", shown(h.Address), owner)
 			} else {
-				reached[way] = who
+				reached[route] = who
 				taken(r, internal, internalPath(path, h), h.InternalAddress, who, "a unique address")
 			}
 		}
-		judgeNode(r, path, h)
-		judgeArch(r, path+".arch", h)
+		validateNode(r, path, h)
+		validateArch(r, path+".arch", h)
 		if h.SSH != nil {
-			judgeSSH(r, path+".ssh", *h.SSH)
-			judgeEmptyOverrides(r, path+".ssh", c.Spec.SSH)
+			validateSSH(r, path+".ssh", *h.SSH)
+			validateEmptyOverrides(r, path+".ssh", c.Spec.SSH)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func internalPath(path string, h Host) string {
 	return path + ".internalAddress"
 }
 
-func judgeName(r *report, path, name string) {
+func validateName(r *report, path, name string) {
 	switch {
 	case name == "":
 		r.bad(path, "the host's name", "missing")
@@ -70,26 +70,26 @@ func judgeName(r *report, path, name string) {
 	}
 }
 
-// judgeAddress checks both addresses of a host, and reports whether they are usable.
-func judgeAddress(r *report, path string, h Host) bool {
+// validateAddress checks both addresses of a host, and reports whether they are usable.
+func validateAddress(r *report, path string, h Host) bool {
 	address := path + ".address"
 	if h.Address == "" {
 		r.bad(address, "an IP address or a DNS name", "missing")
 		return false
 	}
 	if h.InternalAddress != h.Address {
-		reach, member := judgeReach(r, address, h.Address), judgeMember(r, path+".internalAddress", h.InternalAddress)
+		reach, member := validateReach(r, address, h.Address), validateMember(r, path+".internalAddress", h.InternalAddress)
 		return reach && member
 	}
 	if !looksLikeIP(h.Address) && isSubdomain(strings.ToLower(h.Address)) {
 		r.bad(path+".internalAddress", "the IP address for cluster traffic, since address is the DNS name "+h.Address, "missing")
 		return false
 	}
-	return judgeMember(r, address, h.Address)
+	return validateMember(r, address, h.Address)
 }
 
-// judgeReach checks an address that only SSH uses.
-func judgeReach(r *report, path, address string) bool {
+// validateReach checks an address that only SSH uses.
+func validateReach(r *report, path, address string) bool {
 	if looksLikeIP(address) {
 		_, ok := ipAddress(r, path, address)
 		return ok
@@ -101,8 +101,8 @@ func judgeReach(r *report, path, address string) bool {
 	return true
 }
 
-// judgeMember checks an address that is used for cluster traffic.
-func judgeMember(r *report, path, address string) bool {
+// validateMember checks an address that is used for cluster traffic.
+func validateMember(r *report, path, address string) bool {
 	a, ok := ipAddress(r, path, address)
 	if a.Zone() != "" || a.Is6() && a.IsLinkLocalUnicast() {
 		r.bad(path, "an internalAddress that is the same from every host", "%s is a link-local or zoned address, which only SSH can use",
@@ -143,8 +143,8 @@ func addressIn(s string) string {
 
 var inAddress = regexp.MustCompile(`(?:^|[^0-9.])([0-9]{1,3}(?:\.[0-9]{1,3}){3})(?:$|[^0-9.])`)
 
-// judgeSSH checks the fields that one ssh section sets.
-func judgeSSH(r *report, path string, s SSH) {
+// validateSSH checks the fields that one ssh section sets.
+func validateSSH(r *report, path string, s SSH) {
 	if s.Port < 0 || s.Port > 65535 {
 		r.bad(path+".port", "1 to 65535", "%d is not a port", s.Port)
 	}
@@ -174,8 +174,8 @@ func isJump(s string) bool {
 	return user != "" && !strings.ContainsAny(user, " :") && (err == nil || !looksLikeIP(host) && isSubdomain(strings.ToLower(host)))
 }
 
-// judgeRoles checks the roles of all hosts together.
-func judgeRoles(r *report, c *Cluster) {
+// validateRoles checks the roles of all hosts together.
+func validateRoles(r *report, c *Cluster) {
 	if len(c.Spec.Hosts) == 0 {
 		r.bad("spec.hosts", "at least one host with the role control-plane", "no hosts")
 		return
@@ -194,7 +194,7 @@ func judgeRoles(r *report, c *Cluster) {
 			}
 			seen[role] = true
 			if role == RoleEtcd && !external {
-				judgeWitness(r, c, item(path, j), h)
+				validateEtcdOnly(r, c, item(path, j), h)
 			}
 		}
 	}
@@ -210,8 +210,8 @@ func judgeRoles(r *report, c *Cluster) {
 
 const stackedEtcd = "etcd runs on the control plane nodes when spec.etcd.topology is stacked"
 
-// judgeWitness checks a host with the role etcd in a stacked topology.
-func judgeWitness(r *report, c *Cluster, path string, h Host) {
+// validateEtcdOnly checks a host with the role etcd in a stacked topology.
+func validateEtcdOnly(r *report, c *Cluster, path string, h Host) {
 	problem, next := feature.EtcdOnlyMember.Refusal(r.origins), "make it a control plane node"
 	switch {
 	case len(h.Roles) > 1:

@@ -15,7 +15,7 @@ func (a *Adopted) PinsDNS() bool { return a != nil && imageTag.MatchString(a.DNS
 
 var imageTag = regexp.MustCompile(`:\w[\w.-]{0,127}$`)
 
-func judgeAdoptedImages(r *report, c *Cluster) {
+func validateAdoptedImages(r *report, c *Cluster) {
 	a := c.Spec.Adopted
 	if s := a.ImageRepository; s != "" && !repositoryName.MatchString(s) {
 		r.bad("spec.adopted.imageRepository", "kubeadm's imageRepository, such as registry.example.com/k8s", "%s is not valid", shown(s))

@@ -56,41 +56,41 @@ func (s Spec) Bucket() *S3 {
 	return s.Keep.Snapshots.S3
 }
 
-func judgeKeep(r *report, c *Cluster) {
+func validateKeep(r *report, c *Cluster) {
 	k := c.Spec.Keep
 	if k == nil {
 		return
 	}
 	const at = "spec.keep.snapshots."
-	judgeCount(r, at+"everyHours", k.Snapshots.EveryHours)
-	judgeCount(r, at+"count", k.Snapshots.Count)
-	judgeCount(r, at+"days", k.Snapshots.Days)
-	judgeDirectory(r, at+"folder", k.Snapshots.Folder)
-	judgeDirectory(r, "spec.keep.textfileFolder", k.TextfileFolder)
+	validateCount(r, at+"everyHours", k.Snapshots.EveryHours)
+	validateCount(r, at+"count", k.Snapshots.Count)
+	validateCount(r, at+"days", k.Snapshots.Days)
+	validateDirectory(r, at+"folder", k.Snapshots.Folder)
+	validateDirectory(r, "spec.keep.textfileFolder", k.TextfileFolder)
 	if k.Snapshots.S3 != nil {
-		judgeBucket(r, at+"s3", k.Snapshots.S3)
+		validateBucket(r, at+"s3", k.Snapshots.S3)
 	}
 	if k.Backup != nil {
-		judgeBackup(r, k.Backup)
+		validateBackup(r, k.Backup)
 	}
 	if k.History != nil {
-		judgeHistory(r, k)
+		validateHistory(r, k)
 	}
 }
 
-func judgeCount(r *report, at string, n int) {
+func validateCount(r *report, at string, n int) {
 	if n < 1 || n > 10000 {
 		r.bad(at, "a number from 1 to 10000", "%d is out of range", n)
 	}
 }
 
-func judgeDirectory(r *report, at, dir string) {
+func validateDirectory(r *report, at, dir string) {
 	if dir != "" && (!path.IsAbs(dir) || strings.ContainsAny(dir, "\x00\r\n")) {
 		r.bad(at, "a directory on the hosts", "%s is not an absolute path", shown(dir))
 	}
 }
 
-func judgeBucket(r *report, at string, to *S3) {
+func validateBucket(r *report, at string, to *S3) {
 	if !bucketURL.MatchString(to.URL) { // not shown: it may hold a password
 		r.bad(at+".url", "https://HOST/BUCKET/PREFIX, using letters, digits and ._-", "it is not a bucket URL")
 	} else if to.CAFile != "" && strings.HasPrefix(to.URL, "http:") {

@@ -98,7 +98,7 @@ func read(r *report, data []byte, also func(*report, *Cluster)) (*Cluster, []War
 	d.value(top, reflect.ValueOf(c).Elem(), "")
 	c = Default(c, filepath.Dir(r.file))
 	if r.partial = r.isFull(); !r.partial {
-		judge(r, c)
+		validate(r, c)
 		also(r, c)
 	}
 	if err := r.err(); err != nil {

@@ -19,8 +19,8 @@ func (s Spec) apiPort() string {
 	return cmp.Or(s.adopted().Ports["apiServer"], apiPort)
 }
 
-// judgeLocal checks a cluster whose nodes reach the API on their own loopback.
-func judgeLocal(r *report, c *Cluster) {
+// validateLocal checks a cluster whose nodes reach the API on their own loopback.
+func validateLocal(r *report, c *Cluster) {
 	s := c.Spec
 	if s.LoadBalancer.Kind != LocalBalancer {
 		return

@@ -11,10 +11,10 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 )
 
-// judgeNetwork checks that the ranges are valid, do not overlap, and are large enough for the hosts.
-func judgeNetwork(r *report, c *Cluster) {
+// validateNetwork checks that the ranges are valid, do not overlap, and are large enough for the hosts.
+func validateNetwork(r *report, c *Cluster) {
 	n := c.Spec.Network
-	pods, services := judgeRanges(r, "spec.network.podCIDR", n.PodCIDR), judgeRanges(r, "spec.network.serviceCIDR", n.ServiceCIDR)
+	pods, services := validateRanges(r, "spec.network.podCIDR", n.PodCIDR), validateRanges(r, "spec.network.serviceCIDR", n.ServiceCIDR)
 	for _, p := range services {
 		if i := slices.IndexFunc(pods, p.Overlaps); i >= 0 {
 			r.badIfNew("spec.network.serviceCIDR", "a separate range", "%s overlaps podCIDR %s", p, pods[i])
@@ -25,12 +25,12 @@ func judgeNetwork(r *report, c *Cluster) {
 		}
 	}
 	for _, p := range pods {
-		judgeShares(r, c, p)
+		validateShares(r, c, p)
 	}
-	judgeApart(r, c, "podCIDR", pods)
-	judgeApart(r, c, "serviceCIDR", services)
+	validateApart(r, c, "podCIDR", pods)
+	validateApart(r, c, "serviceCIDR", services)
 	if pods != nil && services != nil {
-		judgeFamilies(r, c, pods, services)
+		validateFamilies(r, c, pods, services)
 	}
 	if n.Tunnel && n.CNI != CNIBridge {
 		r.bad("spec.network.tunnel", "cni: bridge, or remove this key", "this only applies to quorate's built-in pod network")
@@ -45,7 +45,7 @@ func judgeNetwork(r *report, c *Cluster) {
 	if !isSubdomain(n.DNSDomain) {
 		r.bad("spec.network.dnsDomain", "a DNS name such as cluster.local", "%s is not valid", shown(n.DNSDomain))
 	}
-	judgeNodePorts(r, n.NodePortRange)
+	validateNodePorts(r, n.NodePortRange)
 }
 
 func tooBig(yes bool) string {
@@ -76,7 +76,7 @@ func addresses(path string, h Host) []hostAddress {
 	return out
 }
 
-func judgeApart(r *report, c *Cluster, key string, ranges []netip.Prefix) {
+func validateApart(r *report, c *Cluster, key string, ranges []netip.Prefix) {
 	for i, h := range c.Spec.Hosts {
 		for _, a := range addresses(item("spec.hosts", i), h) {
 			for _, p := range ranges {
@@ -93,8 +93,8 @@ func judgeApart(r *report, c *Cluster, key string, ranges []netip.Prefix) {
 	}
 }
 
-// judgeRanges parses one CIDR, or one per IP family. It returns nil for anything else.
-func judgeRanges(r *report, path, list string) (out []netip.Prefix) {
+// validateRanges parses one CIDR, or one per IP family. It returns nil for anything else.
+func validateRanges(r *report, path, list string) (out []netip.Prefix) {
 	for s := range strings.SplitSeq(list, ",") {
 		switch p, err := netip.ParsePrefix(s); {
 		case err != nil || p.Addr().Is4In6():
@@ -112,7 +112,7 @@ func judgeRanges(r *report, path, list string) (out []netip.Prefix) {
 	return out
 }
 
-func judgeShares(r *report, c *Cluster, pods netip.Prefix) {
+func validateShares(r *report, c *Cluster, pods netip.Prefix) {
 	key, most := "nodeCIDRMaskSize", pods.Addr().BitLen()-3
 	if pods.Addr().Is6() {
 		key += "IPv6"
@@ -131,8 +131,8 @@ func judgeShares(r *report, c *Cluster, pods netip.Prefix) {
 	}
 }
 
-// judgeNodePorts checks that the range is valid and includes none of the cluster's own ports.
-func judgeNodePorts(r *report, s string) {
+// validateNodePorts checks that the range is valid and includes none of the cluster's own ports.
+func validateNodePorts(r *report, s string) {
 	const path = "spec.network.nodePortRange"
 	low, high, ok := portRange(s)
 	if !ok {

@@ -19,8 +19,8 @@ var ownLabels = map[string]string{
 	controlPlaneKey:          "it comes from the role control-plane",
 }
 
-// judgeNode checks a host's node settings, including the name, labels and taints that the API server would reject.
-func judgeNode(r *report, path string, h Host) {
+// validateNode checks a host's node settings, including the name, labels and taints that the API server would reject.
+func validateNode(r *report, path string, h Host) {
 	isNode := slices.Contains(h.Roles, RoleControlPlane) || slices.Contains(h.Roles, RoleWorker)
 	if isNode && len(h.Name) > validation.LabelValueMaxLength && isSubdomain(h.Name) {
 		r.bad(path+".name", "at most 63 characters", "a node with a name of %d characters cannot register: the name is also the value of the "+
@@ -49,7 +49,7 @@ func judgeNode(r *report, path string, h Host) {
 		valid(at, "a label value, such as r12", h.Labels[key], validation.IsValidLabelValue)
 	}
 	if k := h.Kubelet; k != nil {
-		judgeArgs(r, path+".kubelet.extraArgs", "kubelet", k.ExtraArgs)
+		validateArgs(r, path+".kubelet.extraArgs", "kubelet", k.ExtraArgs)
 		if k.ResolvConf != "" && (!filepath.IsAbs(k.ResolvConf) || strings.ContainsFunc(k.ResolvConf, unicode.IsControl)) {
 			r.bad(path+".kubelet.resolvConf", "an absolute path on the host", "%s is not valid", shown(k.ResolvConf))
 		}

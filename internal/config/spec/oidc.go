@@ -11,8 +11,8 @@ func IsOIDCFlag(flag string) bool { return strings.HasPrefix(flag, "oidc-") }
 
 const apiServerArgs = "spec.components.kube-apiserver.extraArgs."
 
-// judgeOIDC checks that the API server can start with the OIDC flags in the file.
-func judgeOIDC(r *report, s Spec) {
+// validateOIDC checks that the API server can start with the OIDC flags in the file.
+func validateOIDC(r *report, s Spec) {
 	args := s.Components["kube-apiserver"].ExtraArgs
 	flags := sorted(args)
 	first := slices.IndexFunc(flags, IsOIDCFlag)

@@ -11,8 +11,8 @@ import (
 
 // The advice for a user who passed another tool's file.
 const (
-	startAnew = "create a cluster file with: quorate init"
-	takeOver  = "for an existing cluster, run: quorate adopt --host root@CONTROL-PLANE; for a new one: quorate init"
+	runInit  = "create a cluster file with: quorate init"
+	takeOver = "for an existing cluster, run: quorate adopt --host root@CONTROL-PLANE; for a new one: quorate init"
 )
 
 // otherTool is a tool whose files users may pass to quorate by mistake.
@@ -24,30 +24,30 @@ type otherTool struct {
 
 // otherTools suggests adoption for every tool that is built on kubeadm.
 var otherTools = []otherTool{
-	{name: "k0sctl", next: startAnew, version: "k0sctl.k0sproject.io/"},
-	{name: "k0s", next: startAnew, version: "k0s.k0sproject.io/"},
+	{name: "k0sctl", next: runInit, version: "k0sctl.k0sproject.io/"},
+	{name: "k0s", next: runInit, version: "k0s.k0sproject.io/"},
 	{name: "KubeKey", next: takeOver, version: "kubekey.kubesphere.io/"},
 	{name: "KubeOne", next: takeOver, version: "kubeone."},
 	{name: "kubeadm", next: takeOver, version: "kubeadm.k8s.io/"},
 	{name: "Cluster API", next: takeOver, version: "cluster.x-k8s.io/"},
-	{name: "kops", next: startAnew, version: "kops.k8s.io/"},
-	{name: "kind", next: startAnew, version: "kind.x-k8s.io/"},
-	{name: "k3d", next: startAnew, version: "k3d.io/"},
-	{name: "eksctl", next: startAnew, version: "eksctl.io/"},
-	{name: "Rancher", next: startAnew, version: "cattle.io/"},
+	{name: "kops", next: runInit, version: "kops.k8s.io/"},
+	{name: "kind", next: runInit, version: "kind.x-k8s.io/"},
+	{name: "k3d", next: runInit, version: "k3d.io/"},
+	{name: "eksctl", next: runInit, version: "eksctl.io/"},
+	{name: "Rancher", next: runInit, version: "cattle.io/"},
 	{name: "the kubelet", next: takeOver, version: "kubelet.config.k8s.io/"},
-	{name: "Talos", next: startAnew, keys: []string{"machine", "cluster"}},
-	{name: "Talos", next: startAnew, keys: []string{"machine", "version"}},
-	{name: "RKE", next: startAnew, keys: []string{"nodes", "services"}},
-	{name: "RKE", next: startAnew, keys: []string{"nodes", "cluster_name"}},
-	{name: "RKE", next: startAnew, keys: []string{"nodes", "kubernetes_version"}},
-	{name: "K3s or RKE2", next: startAnew, keys: []string{"tls-san"}},
-	{name: "K3s or RKE2", next: startAnew, keys: []string{"write-kubeconfig-mode"}},
-	{name: "K3s or RKE2", next: startAnew, keys: []string{"server", "token"}},
-	{name: "K3s or RKE2", next: startAnew, keys: []string{"cluster-init"}},
+	{name: "Talos", next: runInit, keys: []string{"machine", "cluster"}},
+	{name: "Talos", next: runInit, keys: []string{"machine", "version"}},
+	{name: "RKE", next: runInit, keys: []string{"nodes", "services"}},
+	{name: "RKE", next: runInit, keys: []string{"nodes", "cluster_name"}},
+	{name: "RKE", next: runInit, keys: []string{"nodes", "kubernetes_version"}},
+	{name: "K3s or RKE2", next: runInit, keys: []string{"tls-san"}},
+	{name: "K3s or RKE2", next: runInit, keys: []string{"write-kubeconfig-mode"}},
+	{name: "K3s or RKE2", next: runInit, keys: []string{"server", "token"}},
+	{name: "K3s or RKE2", next: runInit, keys: []string{"cluster-init"}},
 	{name: "Kubespray or another Ansible-based tool", next: takeOver, keys: []string{"all"}},
 	{name: "Kubespray", next: takeOver, keys: []string{"kube_control_plane"}},
-	{name: "Docker Compose", next: startAnew, keys: []string{"services"}},
+	{name: "Docker Compose", next: runInit, keys: []string{"services"}},
 }
 
 // inventory matches the first significant line of an Ansible inventory.
@@ -67,7 +67,7 @@ func ofAnotherTool(text []byte, documents []*yaml.Node) (Issue, bool) {
 	top := documents[0]
 	if top.Kind == yaml.SequenceNode && len(top.Content) > 0 {
 		if first := top.Content[0]; yamlnode.Value(first, "hostname") != nil && yamlnode.Value(first, "ip") != nil {
-			return is("a k3sup plan", startAnew)
+			return is("a k3sup plan", runInit)
 		}
 		return Issue{}, false
 	}
@@ -81,7 +81,7 @@ func ofAnotherTool(text []byte, documents []*yaml.Node) (Issue, bool) {
 	case kind == "Config" && version == "v1":
 		return is("a kubeconfig", takeOver)
 	case kind != "" && !strings.EqualFold(kind, Kind) && version != "" && !strings.HasPrefix(version, "quorate"):
-		return is("a Kubernetes object of kind "+shown(kind), startAnew)
+		return is("a Kubernetes object of kind "+shown(kind), runInit)
 	}
 	return Issue{}, false
 }

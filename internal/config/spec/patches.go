@@ -47,21 +47,21 @@ var (
 )
 
 // LoadPatches reads and validates the patches in a directory. The error is an *Invalid that lists all issues with their positions.
-func LoadPatches(folder string) ([]Patch, error) {
-	if folder == "" {
+func LoadPatches(dir string) ([]Patch, error) {
+	if dir == "" {
 		return nil, nil
 	}
 	r := newReport("")
-	out := readPatches(r, folder)
+	out := readPatches(r, dir)
 	return out, r.err()
 }
 
-func readPatches(r *report, folder string) (out []Patch) {
+func readPatches(r *report, dir string) (out []Patch) {
 	const key = "spec.patchesFolder"
-	entries, err := os.ReadDir(folder)
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		why, _ := errors.AsType[*os.PathError](err)
-		r.bad(key, "a directory of patches", "%s cannot be read: %v", shown(folder), why.Err)
+		r.bad(key, "a directory of patches", "%s cannot be read: %v", shown(dir), why.Err)
 		return nil
 	}
 	for _, e := range entries { // sorted by name, as kubeadm applies them
@@ -69,20 +69,20 @@ func readPatches(r *report, folder string) (out []Patch) {
 		if strings.HasPrefix(name, ".") || e.IsDir() {
 			continue
 		}
-		file := filepath.Join(folder, name)
+		file := filepath.Join(dir, name)
 		of := newReport(file)
 		if p, ok := nameOf(of, name); ok {
 			if p.Content, err = localfile.Read(file, maxPatch); err != nil {
 				of.bad("", "a patch", "%v", err)
 			} else if p.Content, ok = of.text(p.Content); ok {
-				judgePatch(of, p)
+				validatePatch(of, p)
 				out = append(out, p)
 			}
 		}
 		r.issues = append(r.issues, of.issues...)
 	}
 	if len(out) == 0 && len(r.issues) == 0 {
-		r.bad(key, "files such as kube-apiserver0+merge.yaml", "%s contains no patches", shown(folder))
+		r.bad(key, "files such as kube-apiserver0+merge.yaml", "%s contains no patches", shown(dir))
 	}
 	return out
 }
@@ -94,7 +94,7 @@ func nameOf(r *report, name string) (Patch, bool) {
 		stem, _, _ := strings.Cut(name, ".")
 		stem = strings.TrimRight(strings.SplitN(stem, "+", 2)[0], "0123456789")
 		r.bad("", like+", where target is one of "+oneOf(patchTargets),
-			"the file name does not match a patch target%s", meant(stem, patchTargets))
+			"the file name does not match a patch target%s", didYouMean(stem, patchTargets))
 		return Patch{}, false
 	}
 	p := Patch{Name: name, Target: m[1], Type: m[3]}
@@ -110,8 +110,8 @@ func nameOf(r *report, name string) (Patch, bool) {
 	return p, true
 }
 
-// judgePatch checks each document of a patch against the type of its target.
-func judgePatch(r *report, p Patch) {
+// validatePatch checks each document of a patch against the type of its target.
+func validatePatch(r *report, p Patch) {
 	dec := yaml.NewDecoder(bytes.NewReader(p.Content))
 	for n := 0; ; n++ {
 		var doc yaml.Node
@@ -134,7 +134,7 @@ func judgePatch(r *report, p Patch) {
 		d := &decoder{report: r, root: p.of()}
 		d.mark("", top)
 		if p.Type == "json" {
-			judgeOperations(d, top, p)
+			validateOperations(d, top, p)
 			continue
 		}
 		if p.Target != PatchKubelet { // it has no lists that are merged
@@ -142,7 +142,7 @@ func judgePatch(r *report, p Patch) {
 		}
 		patched := reflect.New(p.of())
 		d.value(top, patched.Elem(), "")
-		p.judge(r, top, patched.Interface())
+		p.validate(r, top, patched.Interface())
 	}
 }
 
@@ -164,7 +164,7 @@ func withoutDirectives(n *yaml.Node) {
 
 const notPatched = "quorate compares it with the file"
 
-func judgePatchedPod(r *report, p Patch, pod *corev1.Pod) {
+func validatePatchedPod(r *report, p Patch, pod *corev1.Pod) {
 	if pod.Name != "" && pod.Name != p.Target || pod.Namespace != "" && pod.Namespace != "kube-system" {
 		r.note(Issue{Path: "metadata", Problem: "kubeadm manages the name and namespace of a static pod", Next: "remove them"})
 	}
@@ -204,7 +204,7 @@ type operation struct {
 
 var operations = []string{"add", "remove", "replace", "move", "copy", "test"}
 
-func judgeOperations(d *decoder, top *yaml.Node, p Patch) {
+func validateOperations(d *decoder, top *yaml.Node, p Patch) {
 	var list []operation
 	d.root = reflect.TypeFor[operation]()
 	d.value(top, reflect.ValueOf(&list).Elem(), "")
@@ -213,15 +213,15 @@ func judgeOperations(d *decoder, top *yaml.Node, p Patch) {
 		if !slices.Contains(operations, o.Op) {
 			d.bad(at+".op", oneOf(operations), "unknown operation %s", shown(o.Op))
 		}
-		judgePointer(d.report, at+".path", o.Path, p)
+		validatePointer(d.report, at+".path", o.Path, p)
 		if o.Op == "move" || o.Op == "copy" {
-			judgePointer(d.report, at+".from", o.From, p)
+			validatePointer(d.report, at+".from", o.From, p)
 		}
 	}
 }
 
-// judgePointer checks a JSON pointer against the type of the patch's target.
-func judgePointer(r *report, at, pointer string, p Patch) {
+// validatePointer checks a JSON pointer against the type of the patch's target.
+func validatePointer(r *report, at, pointer string, p Patch) {
 	if !strings.HasPrefix(pointer, "/") {
 		r.bad(at, "a path such as /spec/hostNetwork", "%s is not valid", shown(pointer))
 		return
@@ -241,7 +241,7 @@ func judgePointer(r *report, at, pointer string, p Patch) {
 			n := slices.IndexFunc(fields, func(f field) bool { return f.key == word })
 			if n < 0 {
 				keys := lists.Map(fields, func(f field) string { return f.key })
-				r.bad(at, "a field of "+t.Name(), "/%s is not a field%s", strings.Join(words[:i+1], "/"), meant(word, keys))
+				r.bad(at, "a field of "+t.Name(), "/%s is not a field%s", strings.Join(words[:i+1], "/"), didYouMean(word, keys))
 				return
 			}
 			t = fields[n].Type
@@ -259,7 +259,7 @@ func judgePointer(r *report, at, pointer string, p Patch) {
 		}
 	}
 	if !slices.Contains(KubeadmPods, p.Target) {
-		p.judgePointed(r, at, words)
+		p.validatePointed(r, at, words)
 		return
 	}
 	whole := len(words) < 3 || len(words) == 3 && words[2] != "-"

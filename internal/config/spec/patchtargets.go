@@ -24,12 +24,12 @@ func (p Patch) of() reflect.Type {
 	return reflect.TypeFor[corev1.Pod]()
 }
 
-// judge rejects changes to fields that quorate or kubeadm manages. top is the patch as written, and patched is the patch decoded into its
-// target's type.
-func (p Patch) judge(r *report, top *yaml.Node, patched any) {
+// validate rejects changes to fields that quorate or kubeadm manages. top is the patch as written, and patched is the patch decoded
+// into its target's type.
+func (p Patch) validate(r *report, top *yaml.Node, patched any) {
 	switch v := patched.(type) {
 	case *corev1.Pod:
-		judgePatchedPod(r, p, v)
+		validatePatchedPod(r, p, v)
 	case *appsv1.Deployment:
 		if v.Name != "" && v.Name != "coredns" || v.Namespace != "" && v.Namespace != "kube-system" || v.Spec.Selector != nil {
 			r.note(Issue{Path: "metadata", Problem: "kubeadm manages the name, namespace and selector of CoreDNS", Next: "remove them"})
@@ -38,8 +38,8 @@ func (p Patch) judge(r *report, top *yaml.Node, patched any) {
 		var given map[string]any
 		if top.Decode(&given) == nil {
 			// A patch is read without the cluster's version, so only the oldest version's limits apply.
-			judgeFields(r, "", rulesOf("kubeletConfiguration", release.Fields("kubelet", release.Known()[0])), given)
-			judgeKubeletMaps(r, "", given)
+			validateFields(r, "", rulesOf("kubeletConfiguration", release.Fields("kubelet", release.Known()[0])), given)
+			validateKubeletMaps(r, "", given)
 			for _, path := range sorted(ownedFields["kubeletConfiguration"]) {
 				if _, set := at(given, strings.Split(path, ".")); set {
 					notYours(r, path, path)
@@ -49,8 +49,8 @@ func (p Patch) judge(r *report, top *yaml.Node, patched any) {
 	}
 }
 
-// judgePointed is like judge for the path of a JSON patch operation.
-func (p Patch) judgePointed(r *report, at string, words []string) {
+// validatePointed is like judge for the path of a JSON patch operation.
+func (p Patch) validatePointed(r *report, at string, words []string) {
 	place := strings.Join(words, ".") + "."
 	if p.Target == PatchCoreDNS {
 		if strings.HasPrefix(place, "metadata.name") || strings.HasPrefix(place, "spec.selector.") || len(words) < 2 {

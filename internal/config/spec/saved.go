@@ -91,8 +91,8 @@ func syntaxIssue(text []byte, err error) Issue {
 			}
 		}
 	}
-	says := yamlLine.ReplaceAllString(strings.ReplaceAll(err.Error(), "\n", " "), "")
-	return Issue{Line: min(at+1, len(lines)), Problem: "not YAML: " + says}
+	message := yamlLine.ReplaceAllString(strings.ReplaceAll(err.Error(), "\n", " "), "")
+	return Issue{Line: min(at+1, len(lines)), Problem: "not YAML: " + message}
 }
 
 // causes are common reasons for syntax errors in pasted text.

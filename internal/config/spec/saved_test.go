@@ -162,9 +162,9 @@ func TestKnowsOtherToolsFiles(t *testing.T) {
 		{"apiVersion: apps/v1\nkind: Deployment\n", "of kind Deployment", "quorate init"},
 	} {
 		_, _, err := Parse("x.yaml", []byte(test.text))
-		says := fmt.Sprint(err)
-		if strings.Contains(says, "\n") || !strings.Contains(says, test.is) || !strings.Contains(says, test.next) {
-			t.Errorf("%s: %s", test.is, says)
+		message := fmt.Sprint(err)
+		if strings.Contains(message, "\n") || !strings.Contains(message, test.is) || !strings.Contains(message, test.next) {
+			t.Errorf("%s: %s", test.is, message)
 		}
 	}
 }

@@ -61,8 +61,8 @@ var fieldRules = map[string]map[string]rule{
 var kubeletMaps = map[string]entryRule{"kubeReserved": reservation, "systemReserved": reservation, "evictionHard": threshold,
 	"evictionSoft": threshold, "evictionSoftGracePeriod": gracePeriod, "evictionMinimumReclaim": reclaim, "qosReserved": qosReservation}
 
-// judgeFields applies rules to the fields that a configuration sets. The prefix starts their paths in the file.
-func judgeFields(r *report, prefix string, rules map[string]rule, given map[string]any) {
+// validateFields applies rules to the fields that a configuration sets. The prefix starts their paths in the file.
+func validateFields(r *report, prefix string, rules map[string]rule, given map[string]any) {
 	for _, field := range sorted(rules) {
 		path, by := prefix+field, rules[field]
 		switch value, _ := at(given, strings.Split(field, ".")); value := value.(type) {
@@ -79,13 +79,13 @@ func judgeFields(r *report, prefix string, rules map[string]rule, given map[stri
 	}
 }
 
-func judgeKubeletMaps(r *report, prefix string, given map[string]any) {
+func validateKubeletMaps(r *report, prefix string, given map[string]any) {
 	for _, field := range sorted(kubeletMaps) {
-		judgeEntries(r, prefix+field, kubeletMaps[field], given[field])
+		validateEntries(r, prefix+field, kubeletMaps[field], given[field])
 	}
 }
 
-func judgeEntries(r *report, path string, by entryRule, given any) {
+func validateEntries(r *report, path string, by entryRule, given any) {
 	m, _ := given.(map[string]any)
 	for _, key := range sorted(m) {
 		if m[key] != nil {
@@ -94,12 +94,12 @@ func judgeEntries(r *report, path string, by entryRule, given any) {
 	}
 }
 
-// judgeKubelet checks the kubelet's maps, and the zeros that it ignores.
-func judgeKubelet(r *report, c *Cluster, k *kubelet.KubeletConfiguration) {
+// validateKubelet checks the kubelet's maps, and the zeros that it ignores.
+func validateKubelet(r *report, c *Cluster, k *kubelet.KubeletConfiguration) {
 	const path = "spec.kubeletConfiguration."
 	given := c.Spec.KubeletConfiguration
-	judgeKubeletMaps(r, path, given)
-	judgeTaints(r, path+"registerWithTaints", k.RegisterWithTaints)
+	validateKubeletMaps(r, path, given)
+	validateTaints(r, path+"registerWithTaints", k.RegisterWithTaints)
 	v := reflect.ValueOf(*k)
 	for _, f := range fieldsOf(v.Type()) {
 		if given[f.key] != nil && v.FieldByIndex(f.index).IsZero() && !r.wasUnread(path+f.key) &&
@@ -110,18 +110,18 @@ func judgeKubelet(r *report, c *Cluster, k *kubelet.KubeletConfiguration) {
 	r.kubelet = k
 }
 
-// judgeComplete checks what can only be checked if the file holds all settings, and the binaries are upstream's.
-func judgeComplete(r *report, c *Cluster) {
-	judgeEtcdTimes(r, c.Spec.Components["etcd"].ExtraArgs)
-	judgeOIDC(r, c.Spec)
+// validateComplete checks what can only be checked if the file holds all settings, and the binaries are upstream's.
+func validateComplete(r *report, c *Cluster) {
+	validateEtcdTimes(r, c.Spec.Components["etcd"].ExtraArgs)
+	validateOIDC(r, c.Spec)
 	if c.Spec.PatchesFolder == "" {
 		for _, name := range []string{"kube-controller-manager", "kube-scheduler"} {
-			judgeLeaderElection(r, name, c.Spec.Components[name].ExtraArgs)
+			validateLeaderElection(r, name, c.Spec.Components[name].ExtraArgs)
 		}
 	}
 	known := func(name, _ string) Issue { return gateName(name) }
-	judgeEntries(r, "spec.kubeletConfiguration.featureGates", known, c.Spec.KubeletConfiguration["featureGates"])
-	judgeEntries(r, "spec.kubeProxyConfiguration.featureGates", known, c.Spec.KubeProxyConfiguration["featureGates"])
+	validateEntries(r, "spec.kubeletConfiguration.featureGates", known, c.Spec.KubeletConfiguration["featureGates"])
+	validateEntries(r, "spec.kubeProxyConfiguration.featureGates", known, c.Spec.KubeProxyConfiguration["featureGates"])
 	const path = "spec.kubeletConfiguration."
 	k := r.kubelet
 	if c.Spec.PatchesFolder != "" || c.hasKubeletFlag("eviction-soft", "image-gc-") {
@@ -156,8 +156,8 @@ func judgeComplete(r *report, c *Cluster) {
 	}
 }
 
-// judgeSyncPeriods checks kube-proxy's periods. It reads only those of the mode that it runs in.
-func judgeSyncPeriods(r *report, mode string, p *kubeproxy.KubeProxyConfiguration) {
+// validateSyncPeriods checks kube-proxy's periods. It reads only those of the mode that it runs in.
+func validateSyncPeriods(r *report, mode string, p *kubeproxy.KubeProxyConfiguration) {
 	periods := map[string][2]metav1.Duration{"iptables": {p.IPTables.MinSyncPeriod, p.IPTables.SyncPeriod},
 		"ipvs": {p.IPVS.MinSyncPeriod, p.IPVS.SyncPeriod}, "nftables": {p.NFTables.MinSyncPeriod, p.NFTables.SyncPeriod}}[mode]
 	path, least, most := "spec.kubeProxyConfiguration."+mode, periods[0].Duration, cmp.Or(periods[1].Duration, 30*time.Second)

@@ -176,7 +176,7 @@ func TestSchemaIsCommitted(t *testing.T) {
 func TestJudge(t *testing.T) {
 	issues := func(c *Cluster) []Issue {
 		r := newReport("")
-		judge(r, c)
+		validate(r, c)
 		return r.issues
 	}
 	none := issues(Default(&Cluster{APIVersion: APIVersion, Kind: Kind, Metadata: Metadata{Name: "prod"}}, ""))

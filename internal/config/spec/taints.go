@@ -46,7 +46,7 @@ func taint(key, value, effect string) Issue {
 	return cmp.Or(i, among("taint effect", "NoSchedule", "PreferNoSchedule", "NoExecute")(effect))
 }
 
-func judgeTaints(r *report, path string, taints []corev1.Taint) {
+func validateTaints(r *report, path string, taints []corev1.Taint) {
 	for n, t := range taints {
 		at := item(path, n)
 		if i := taint(t.Key, t.Value, string(t.Effect)); i.Problem != "" && !r.wasUnread(at) {

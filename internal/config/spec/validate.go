@@ -18,8 +18,8 @@ var (
 	longValidity = 36500 // days; certificates must expire before the year 10000
 )
 
-// judge validates a cluster whose defaults have been applied. It opens no files.
-func judge(r *report, c *Cluster) {
+// validate validates a cluster whose defaults have been applied. It opens no files.
+func validate(r *report, c *Cluster) {
 	r.flags, r.origins, r.versionOf = KnownFlags(c), c.Spec.Origins(), c.versionOf
 	r.kubernetes, r.flagTypes = cmp.Or(c.Spec.Emulated(), c.Spec.Kubernetes.Version), map[string]map[string]string{}
 	for _, name := range ComponentNames() {
@@ -35,30 +35,30 @@ func judge(r *report, c *Cluster) {
 		r.instead("metadata.name", AsName(strings.ReplaceAll(name, ".", "-")), "at most 63 lowercase letters, digits and dashes",
 			"%s is not a DNS label", shown(name))
 	}
-	judgeVersions(r, c)
-	judgePKI(r, c.Spec.PKI)
-	judgeHosts(r, c)
-	judgeRoles(r, c)
-	judgeNetwork(r, c)
-	judgeEndpoint(r, c)
-	judgeBalancer(r, c)
-	judgeArtifacts(r, c.Spec.Artifacts, c.Spec.Network.HasPlugin())
-	judgeFlags(r, c.Spec.Components)
-	judgeConfigurations(r, c)
+	validateVersions(r, c)
+	validatePKI(r, c.Spec.PKI)
+	validateHosts(r, c)
+	validateRoles(r, c)
+	validateNetwork(r, c)
+	validateEndpoint(r, c)
+	validateBalancer(r, c)
+	validateArtifacts(r, c.Spec.Artifacts, c.Spec.Network.HasPlugin())
+	validateFlags(r, c.Spec.Components)
+	validateConfigurations(r, c)
 	if r.origins.Adopted() {
-		judgeAdopted(r, c)
+		validateAdopted(r, c)
 	}
-	judgeFeatures(r, c)
+	validateFeatures(r, c)
 	switch {
 	case !r.origins.Adopted():
-		judgeCreated(r, c)
+		validateCreated(r, c)
 	case r.origins.Kubeadm():
-		judgeAdoptedKubeadm(r, c)
+		validateAdoptedKubeadm(r, c)
 	default:
-		judgeAdoptedUnits(r, c)
+		validateAdoptedUnits(r, c)
 	}
-	judgeKeep(r, c)
-	judgeDrills(r, c)
+	validateKeep(r, c)
+	validateDrills(r, c)
 }
 
 // closedSets checks every string whose field has an enum tag.
@@ -114,7 +114,7 @@ var alsoCalled = map[string]string{
 	"lb": RoleLoadBalancer, "balancer": RoleLoadBalancer, "haproxy": RoleLoadBalancer,
 }
 
-func judgePKI(r *report, p PKI) {
+func validatePKI(r *report, p PKI) {
 	days := func(key string, n int) bool {
 		if n < 1 || n > longValidity {
 			r.bad("spec.pki."+key, "1 to 36500 days", "%d is not a usable validity period", n)

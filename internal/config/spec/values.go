@@ -146,7 +146,7 @@ func among(what string, words ...string) rule {
 		if len(words) <= fewKeys {
 			return Issue{Problem: "unknown " + what + " " + shown(value), Expected: oneOf(words)}
 		}
-		return Issue{Problem: "unknown " + what + " " + shown(value) + meant(value, words)}
+		return Issue{Problem: "unknown " + what + " " + shown(value) + didYouMean(value, words)}
 	}
 }
 

@@ -39,12 +39,12 @@ func (c *Cluster) At(stop release.Target) *Cluster {
 	return &at
 }
 
-func judgeVersions(r *report, c *Cluster) {
+func validateVersions(r *report, c *Cluster) {
 	up := c.Spec.Upgrade
-	judgeVersion(r, "spec.kubernetes.version", c.Spec.Kubernetes.Version)
+	validateVersion(r, "spec.kubernetes.version", c.Spec.Kubernetes.Version)
 	for i, stop := range up.Through {
 		if !fullVersion.MatchString("v"+stop) || release.Set(stop) == nil {
-			judgeVersion(r, fmt.Sprintf("spec.upgrade.through[%d]", i), stop)
+			validateVersion(r, fmt.Sprintf("spec.upgrade.through[%d]", i), stop)
 		}
 	}
 	const key = "spec.upgrade.maxUnavailable"
@@ -57,7 +57,7 @@ func judgeVersions(r *report, c *Cluster) {
 	}
 }
 
-func judgeVersion(r *report, path, version string) {
+func validateVersion(r *report, path, version string) {
 	m, known := likeVersion.FindStringSubmatch(version), release.Known()
 	write := func(problem, instead string) {
 		r.note(Issue{Path: path, Problem: shown(version) + " " + problem, Next: "write " + instead})

@@ -117,16 +117,16 @@ func (c *Change) Refusal() error {
 
 // acceptable returns an error that lists what would be down if the plan has an outage that was not accepted.
 func acceptable(p plan.Plan, outage bool) error {
-	var says []string
+	var reasons []string
 	for _, st := range p.Stages {
 		if st.Risk == plan.Outage {
-			says = append(says, st.Reasons...)
+			reasons = append(reasons, st.Reasons...)
 		}
 	}
-	if outage || len(says) == 0 {
+	if outage || len(reasons) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: %s; to proceed, pass --accept-outage", ErrRefused, strings.Join(lists.Set(says), "; "))
+	return fmt.Errorf("%w: %s; to proceed, pass --accept-outage", ErrRefused, strings.Join(lists.Set(reasons), "; "))
 }
 
 // Apply runs the change under the cluster lock, which records command as its holder. It passes the result through end while the lock is

@@ -16,8 +16,8 @@ func TestRecoveryEndsWithAWrite(t *testing.T) {
 		rejected int // writes
 	}{{nil, 0}, {nil, 3}, {nil, 1000}, {engine.DeferredError{}, 1000}} {
 		synctest.Test(t, func(t *testing.T) {
-			var told []string
-			e := &engine.Engine{Events: func(ev engine.Event) { told = append(told, ev.Kind) }}
+			var notes []string
+			e := &engine.Engine{Events: func(ev engine.Event) { notes = append(notes, ev.Kind) }}
 			writes := 0
 			err := thenWrite(t.Context(), e, func() error { e.Events(engine.Event{Kind: engine.Finished}); return c.steps },
 				func(context.Context) error {
@@ -28,8 +28,8 @@ func TestRecoveryEndsWithAWrite(t *testing.T) {
 				})
 			fails := c.rejected == 1000
 			if errors.As(err, new(UnwritableError)) != fails || errors.As(err, new(engine.DeferredError)) ||
-				slices.Contains(told, engine.Finished) == fails {
-				t.Errorf("%+v: %v, after the events %v", c, err, told)
+				slices.Contains(notes, engine.Finished) == fails {
+				t.Errorf("%+v: %v, after the events %v", c, err, notes)
 			}
 		})
 	}

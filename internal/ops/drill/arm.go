@@ -59,10 +59,10 @@ func (r *Runner) sh(ctx context.Context, id model.HostID, what, text string, arg
 }
 
 // script returns a fault's script, as it is stored on the host.
-func (sc *Setup) script(f Fault, id string) string {
-	at, facts := sc.Goal.LayoutOn(f.Host), sc.Facts[f.Host]
+func (setup *Setup) script(f Fault, id string) string {
+	at, facts := setup.Goal.LayoutOn(f.Host), setup.Facts[f.Host]
 	set := map[string][]string{"ACTION": {string(f.Action)}, "ID": {id}, "SILENCE": {fmt.Sprint(silence.Seconds())},
-		"DEVICE": {facts.Interfaces[sc.Have.Hosts[f.Host].Address]}, "UNIT": nil, "UNITS": nil, "PID": nil, "PODS": nil, "ALL": nil,
+		"DEVICE": {facts.Interfaces[setup.Have.Hosts[f.Host].Address]}, "UNIT": nil, "UNITS": nil, "PID": nil, "PODS": nil, "ALL": nil,
 		"PEERS": nil, "VIP": nil}
 	for v := range model.NumComponents {
 		if is := facts.Services[v]; is.Up && !is.Pod {
@@ -70,14 +70,14 @@ func (sc *Setup) script(f Fault, id string) string {
 		}
 	}
 	for _, other := range f.From {
-		n := sc.Goal.Hosts[other].Node
+		n := setup.Goal.Hosts[other].Node
 		set["PEERS"] = append(set["PEERS"], n.Address, n.SecondAddress, n.PodCIDR, n.SecondPodCIDR)
 	}
 	switch {
 	case f.Action == Cut:
-		set["VIP"] = []string{sc.Goal.File.Spec.VIPAddress()}
+		set["VIP"] = []string{setup.Goal.File.Spec.VIPAddress()}
 	case f.Of == coreDNS:
-		set["PODS"] = sc.DNS[f.Host]
+		set["PODS"] = setup.DNS[f.Host]
 	case f.Of != wholeHost:
 		set["PID"] = []string{strconv.Itoa(facts.Services[f.Of].PID)}
 		if !f.Pod {
@@ -95,7 +95,7 @@ func (sc *Setup) script(f Fault, id string) string {
 }
 
 // hold injects a fault, calls made, and keeps the fault active until ctx ends. After an error, the fault may not be active.
-func (r *Runner) hold(ctx context.Context, sc *Setup, f Fault, made func()) error {
+func (r *Runner) hold(ctx context.Context, setup *Setup, f Fault, made func()) error {
 	if r.Benchmark != nil && r.Benchmark.Hold != nil {
 		return r.Benchmark.Hold(ctx, f.Host, made)
 	}
@@ -111,7 +111,7 @@ func (r *Runner) hold(ctx context.Context, sc *Setup, f Fault, made func()) erro
 		return err
 	}
 	id := strings.ToLower(rand.Text()[:8])
-	if _, err := r.sh(whole, f.Host, "inject the fault", armScript, id, sc.script(f, id),
+	if _, err := r.sh(whole, f.Host, "inject the fault", armScript, id, setup.script(f, id),
 		fmt.Sprint((longest + hostLimit).Seconds())); err != nil {
 		return err
 	}
@@ -127,10 +127,10 @@ func (r *Runner) hold(ctx context.Context, sc *Setup, f Fault, made func()) erro
 
 // undo reverts the faults on the given hosts, and powers on any host for which one of them has a marker file.
 func (r *Runner) undo(ctx context.Context, ids []model.HostID) (did []string, err error) {
-	said, errs := make([]string, len(ids)), make([]error, len(ids))
-	host.Each(ids, func(i int, id model.HostID) { said[i], errs[i] = r.sh(ctx, id, "undo faults", undoScript) })
+	output, errs := make([]string, len(ids)), make([]error, len(ids))
+	host.Each(ids, func(i int, id model.HostID) { output[i], errs[i] = r.sh(ctx, id, "undo faults", undoScript) })
 	for i, id := range ids {
-		for line := range strings.Lines(said[i]) {
+		for line := range strings.Lines(output[i]) {
 			word, what, _ := strings.Cut(strings.TrimSpace(line), " ")
 			if word == "undid" {
 				did = append(did, fmt.Sprintf("%s: undid %s", id, what))

@@ -47,15 +47,15 @@ type canary struct {
 
 // placeCanary deploys the canary and waits until its pods are ready: one on a worker that a fault takes down, and none on other affected
 // hosts.
-func placeCanary(ctx context.Context, api *kubeapi.Client, sc *Setup, faults []Fault) (*canary, error) {
-	if sc.DNSImage == "" {
+func placeCanary(ctx context.Context, api *kubeapi.Client, setup *Setup, faults []Fault) (*canary, error) {
+	if setup.DNSImage == "" {
 		return nil, errors.New("the drill's pods use the CoreDNS image, and no ready CoreDNS pod was found")
 	}
 	on, avoid := model.HostID(""), []model.HostID{"no-such-node"}
 	for _, f := range faults {
-		if on == "" && f.takesNode() && sc.Have.Hosts[f.Host].Roles.Has(model.Worker) {
+		if on == "" && f.takesNode() && setup.Have.Hosts[f.Host].Roles.Has(model.Worker) {
 			on = f.Host
-		} else if f.Host != on && sc.nodes(faults) > 0 {
+		} else if f.Host != on && setup.nodes(faults) > 0 {
 			avoid = append(avoid, f.Host)
 		}
 	}
@@ -63,9 +63,9 @@ func placeCanary(ctx context.Context, api *kubeapi.Client, sc *Setup, faults []F
 	if on != "" { // the last drill may have moved it away
 		round = strconv.FormatInt(time.Now().Unix(), 36)
 	}
-	c := &canary{replicas: min(2, max(1, sc.nodes(faults))), label: "quorate.dev/round=" + round}
+	c := &canary{replicas: min(2, max(1, setup.nodes(faults))), label: "quorate.dev/round=" + round}
 	objects, err := canaryObjects(map[string]any{"Name": canaryName, "Label": traffic.Label, "Round": round, "Replicas": c.replicas,
-		"Image": sc.DNSImage, "On": on, "Avoid": avoid, "Toleration": toleration.Seconds()})
+		"Image": setup.DNSImage, "On": on, "Avoid": avoid, "Toleration": toleration.Seconds()})
 	if err == nil {
 		err = api.Apply(ctx, objects)
 	}

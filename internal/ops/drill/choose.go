@@ -14,13 +14,13 @@ import (
 )
 
 // List predicts the named drills, or all available drills if names is empty.
-func (sc *Setup) List(names []string) (Report, error) {
-	list := Report{Cluster: sc.Have.Name, At: time.Now().UTC()}
+func (setup *Setup) List(names []string) (Report, error) {
+	list := Report{Cluster: setup.Have.Name, At: time.Now().UTC()}
 	if len(names) == 0 {
 		names = Names()
 	}
 	for _, name := range names {
-		d, err := sc.Predict(name)
+		d, err := setup.Predict(name)
 		if errors.As(err, new(NameError)) {
 			return list, err
 		} else if err != nil {
@@ -41,20 +41,20 @@ type Choice struct {
 
 // Choose predicts the chosen drills. It returns an error if a named drill is not permitted.
 func (r *Runner) Choose(ctx context.Context, c Choice) (Report, error) {
-	sc, err := r.Survey(ctx)
+	setup, err := r.Survey(ctx)
 	if err != nil {
 		return Report{}, err
 	}
-	return r.choose(sc, c)
+	return r.choose(setup, c)
 }
 
-func (r *Runner) choose(sc *Setup, c Choice) (Report, error) {
-	list, err := sc.List(c.Names)
+func (r *Runner) choose(setup *Setup, c Choice) (Report, error) {
+	list, err := setup.List(c.Names)
 	if err != nil {
 		return list, err
 	}
 	list.Drills = slices.DeleteFunc(list.Drills, func(d Drill) bool {
-		_, refused := r.admit(sc, d.Name)
+		_, refused := r.admit(setup, d.Name)
 		err = cmp.Or(err, refused)
 		return refused != nil
 	})
@@ -71,15 +71,15 @@ func (r *Runner) choose(sc *Setup, c Choice) (Report, error) {
 type RefusedError struct{ error }
 
 // admit predicts a drill. It refuses if the cluster is unhealthy, or if the drill would cause an outage that was not accepted.
-func (r *Runner) admit(sc *Setup, name string) (Drill, error) {
-	d, err := sc.Predict(name)
+func (r *Runner) admit(setup *Setup, name string) (Drill, error) {
+	d, err := setup.Predict(name)
 	switch {
 	case errors.As(err, new(NameError)):
 		return d, err
 	case r.For < 0 || r.For > longest:
 		err = fmt.Errorf("a fault can be held for at most %s, not %s", seconds.Seconds(longest), r.For)
-	case len(sc.Flaws) > 0:
-		err = fmt.Errorf("a drill requires a cluster that is verified healthy: %s; next: quorate doctor", strings.Join(sc.Flaws, "; "))
+	case len(setup.Flaws) > 0:
+		err = fmt.Errorf("a drill requires a cluster that is verified healthy: %s; next: quorate doctor", strings.Join(setup.Flaws, "; "))
 	case err != nil:
 		err = fmt.Errorf("%s cannot be run: %w", name, err)
 	case d.Outage != "" && !r.AcceptOutage:

@@ -22,8 +22,8 @@ import (
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
-// scene returns a healthy cluster in which cp1 leads etcd, and cp2 the controllers.
-func scene(t *testing.T, more string) *Setup {
+// newSetup returns a healthy cluster in which cp1 leads etcd, and cp2 the controllers.
+func newSetup(t *testing.T, more string) *Setup {
 	t.Helper()
 	g := observetest.Parse(t, []byte(`apiVersion: quorate.dev/v1alpha1
 kind: Cluster
@@ -38,20 +38,20 @@ spec:
     - {name: w1, address: 192.0.2.21, roles: [worker]}
     - {name: w2, address: 192.0.2.22, roles: [worker]}
   `+more)).Goal(t)
-	sc := &Setup{Observation: &observe.Observation{Goal: g, Have: g.Want.Clone()}, HostInfos: map[model.HostID]HostInfo{},
+	setup := &Setup{Observation: &observe.Observation{Goal: g, Have: g.Want.Clone()}, HostInfos: map[model.HostID]HostInfo{},
 		Leases: map[model.Component]Lease{model.ControllerManager: {Holder: "cp2", For: 15 * time.Second}},
 		DNS:    map[model.HostID][]string{"w1": {"a"}, "w2": {"b"}}}
-	sc.Have.Leader = "cp1"
-	sc.LocalLB, _ = component.FailoverTimesOf(g.Base)
+	setup.Have.Leader = "cp1"
+	setup.LocalLB, _ = component.FailoverTimesOf(g.Base)
 	for id := range g.Hosts {
-		sc.HostInfos[id] = HostInfo{NFT: true, Container: true, Settings: map[string]string{}}
+		setup.HostInfos[id] = HostInfo{NFT: true, Container: true, Settings: map[string]string{}}
 	}
-	return sc
+	return setup
 }
 
-func predicted(t *testing.T, sc *Setup, name string, m Measure) time.Duration {
+func predicted(t *testing.T, setup *Setup, name string, m Measure) time.Duration {
 	t.Helper()
-	d, err := sc.Predict(name)
+	d, err := setup.Predict(name)
 	if err != nil || d.Outage != "" {
 		t.Fatal(name, err, d.Outage)
 	}
@@ -70,25 +70,25 @@ func TestPredictionsFollowTimeouts(t *testing.T) {
 		{"cut@worker", "kube-controller-manager/node-monitor-grace-period", "1m20s", PodRecovery, 30 * time.Second},
 		{"hang-controllers", "kube-controller-manager/leader-elect-retry-period", "7s", Leadership, 22 * time.Second},
 	} {
-		sc := scene(t, "")
-		usual := predicted(t, sc, c.name, c.of)
-		sc.HostInfos["cp3"].Settings[c.setting] = c.value
-		if by := predicted(t, sc, c.name, c.of) - usual; by != c.by {
+		setup := newSetup(t, "")
+		usual := predicted(t, setup, c.name, c.of)
+		setup.HostInfos["cp3"].Settings[c.setting] = c.value
+		if by := predicted(t, setup, c.name, c.of) - usual; by != c.by {
 			t.Errorf("%s moves %s by %s, not %s", c.setting, c.name, by, c.by)
 		}
 	}
-	if d := predicted(t, scene(t, "loadBalancer: {kind: nginx}"), "hang-apiserver", Reads); d < traffic.GivesUp {
+	if d := predicted(t, newSetup(t, "loadBalancer: {kind: nginx}"), "hang-apiserver", Reads); d < traffic.GivesUp {
 		t.Errorf("nginx checks nothing, and is to take %s", d)
 	}
 }
 
 func TestSchedulerReleasesItsLease(t *testing.T) {
-	sc := scene(t, "")
-	lease := sc.Leases[model.ControllerManager]
-	sc.Leases[model.Scheduler] = lease
+	setup := newSetup(t, "")
+	lease := setup.Leases[model.ControllerManager]
+	setup.Leases[model.Scheduler] = lease
 	for name, waits := range map[string]bool{"stop-scheduler": false, "kill-scheduler": true, "stop-controllers": true,
 		"stop-scheduler+cut@leader": true} {
-		if d := predicted(t, sc, name, Leadership); d > lease.For != waits {
+		if d := predicted(t, setup, name, Leadership); d > lease.For != waits {
 			t.Errorf("%s: %s", name, d)
 		}
 	}
@@ -96,9 +96,9 @@ func TestSchedulerReleasesItsLease(t *testing.T) {
 
 func TestVIPFailoverFollowsAdvertInterval(t *testing.T) {
 	for more, want := range map[string]time.Duration{"": 400 * time.Millisecond, ", advertMilliseconds: 500": 2 * time.Second} {
-		sc := scene(t, "loadBalancer: {vip: {address: 192.0.2.100/24"+more+"}}")
-		sc.Facts = map[model.HostID]inspect.Facts{"cp3": {Addresses: []string{"192.0.2.100"}}}
-		if d := predicted(t, sc, "cut@vip", Address); d != want+slack {
+		setup := newSetup(t, "loadBalancer: {vip: {address: 192.0.2.100/24"+more+"}}")
+		setup.Facts = map[model.HostID]inspect.Facts{"cp3": {Addresses: []string{"192.0.2.100"}}}
+		if d := predicted(t, setup, "cut@vip", Address); d != want+slack {
 			t.Errorf("%q: %s", more, d)
 		}
 	}
@@ -111,20 +111,20 @@ func TestRefusals(t *testing.T) {
 		"clock":                  "container", "power-off@w1": "spec.drills.power", "cut@vip": "virtual IP", "kill-etcd@w1": "etcd was not",
 		"cut@cp9": "neither a host", "cut@leader+reboot@cp1": "be combined", "partition@cp1": "itself", "cut@cp1/cp2": "no drill", "": "no drill",
 	} {
-		if _, err := new(Runner).admit(scene(t, ""), name); err == nil || !strings.Contains(err.Error(), says) {
+		if _, err := new(Runner).admit(newSetup(t, ""), name); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v", name, err)
 		}
 	}
-	sc := scene(t, "")
-	sc.Flaws = []string{"cp3 could not be queried"}
-	if _, err := (&Runner{AcceptOutage: true}).choose(sc, Choice{All: true}); !errors.As(err, new(RefusedError)) {
+	setup := newSetup(t, "")
+	setup.Flaws = []string{"cp3 could not be queried"}
+	if _, err := (&Runner{AcceptOutage: true}).choose(setup, Choice{All: true}); !errors.As(err, new(RefusedError)) {
 		t.Errorf("on a cluster that is not whole: %v", err)
 	}
 }
 
 func TestSeedRepeatsTheChoice(t *testing.T) {
 	chosen := func(seed uint64) string {
-		r, err := new(Runner).choose(scene(t, ""), Choice{Random: 4, Seed: seed})
+		r, err := new(Runner).choose(newSetup(t, ""), Choice{Random: 4, Seed: seed})
 		if err != nil || len(r.Drills) != 4 {
 			t.Fatal(r, err)
 		}
@@ -137,7 +137,7 @@ func TestSeedRepeatsTheChoice(t *testing.T) {
 
 func TestStopsWhenFarWorse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, _ := scene(t, "").Predict("cut@leader")
+		d, _ := newSetup(t, "").Predict("cut@leader")
 		one := &trial{Runner: &Runner{For: time.Minute}, Drill: d, probes: &probes{epoch: time.Now()}}
 		one.lane(Reads, "never responded")
 		err := one.watch(t.Context())
@@ -149,9 +149,9 @@ func TestStopsWhenFarWorse(t *testing.T) {
 
 func TestRestartDependsOnLastStart(t *testing.T) {
 	for started, want := range map[string]time.Duration{"4000000us": 9 * time.Second, "0us": 27 * time.Second, "1h": 27 * time.Second} {
-		sc := scene(t, "")
-		sc.HostInfos["cp3"].Settings["started"] = started
-		if d := predicted(t, sc, "kill-apiserver@cp3", PodAPI); d != want+slack {
+		setup := newSetup(t, "")
+		setup.HostInfos["cp3"].Settings["started"] = started
+		if d := predicted(t, setup, "kill-apiserver@cp3", PodAPI); d != want+slack {
 			t.Errorf("after a start of %s: %s", started, d)
 		}
 	}
@@ -166,9 +166,9 @@ func TestPodPredictionsFollowTheNode(t *testing.T) {
 		{"cut@follower", "standby", true}, {"hang-apiserver", "standby", true}, {"cut@leader", "standby", true},
 		{"cut@follower", "off", false}, {"hang-apiserver", "", false},
 	} {
-		sc := scene(t, "")
-		sc.Facts = map[model.HostID]inspect.Facts{"w1": {Balancer: inspect.Balancer{Service: inspect.ServiceFailover{State: c.state}}}}
-		fresh, kept := predicted(t, sc, c.name, PodAPI), predicted(t, sc, c.name, PodWatch)
+		setup := newSetup(t, "")
+		setup.Facts = map[model.HostID]inspect.Facts{"w1": {Balancer: inspect.Balancer{Service: inspect.ServiceFailover{State: c.state}}}}
+		fresh, kept := predicted(t, setup, c.name, PodAPI), predicted(t, setup, c.name, PodWatch)
 		if c.quick && max(fresh, kept) > 5*time.Second || !c.quick && (fresh < endpointLease || kept < traffic.GivesUp) {
 			t.Errorf("%s, %q: new connections %s, open ones %s", c.name, c.state, fresh, kept)
 		}
@@ -178,7 +178,7 @@ func TestPodPredictionsFollowTheNode(t *testing.T) {
 // Reads that wait 5 s after the undo are shown separately, and count only against the file's budget.
 func TestRecoveryIsMeasuredSeparately(t *testing.T) {
 	for more, verdict := range map[string]string{"": Passed, "drills: {budgets: {apiReadGap: 4s}}": Failed} {
-		d, _ := scene(t, more).Predict("cut@follower")
+		d, _ := newSetup(t, more).Predict("cut@follower")
 		d.Held, d.Took = seconds.Seconds(10*time.Second), seconds.Seconds(20*time.Second)
 		one := &trial{Drill: d, probes: &probes{}}
 		reads := one.lane(Reads, "reads")
@@ -190,7 +190,7 @@ func TestRecoveryIsMeasuredSeparately(t *testing.T) {
 			reads.Add(at, at, err)
 		}
 		one.conclude()
-		one.judge(nil)
+		one.evaluate(nil)
 		if f := one.Figure(Reads); *f.Measured != 0 || f.Returning.Duration() != 5*time.Second || one.Verdict != verdict {
 			t.Errorf("%q: %s %s", more, f.Cells(), one.Verdict)
 		}
@@ -199,11 +199,11 @@ func TestRecoveryIsMeasuredSeparately(t *testing.T) {
 
 func TestBudgets(t *testing.T) {
 	for measured, verdict := range map[time.Duration]string{time.Second: Passed, 1001 * time.Millisecond: Failed, 0: Failed} {
-		d, _ := scene(t, "drills: {budgets: {apiReadGap: 1 s}}").Predict("cut@leader")
+		d, _ := newSetup(t, "drills: {budgets: {apiReadGap: 1 s}}").Predict("cut@leader")
 		if measured > 0 {
 			d.Figure(Reads).Measured = new(seconds.Seconds(measured))
 		}
-		d.judge(nil)
+		d.evaluate(nil)
 		var suite struct {
 			Failures int `xml:"failures,attr"`
 		}
@@ -220,7 +220,7 @@ func TestPowerComesBack(t *testing.T) {
 	for _, exit := range []string{"0", "1"} {
 		log := filepath.Join(t.TempDir(), "log")
 		t.Setenv("LOG", log)
-		r := Runner{File: scene(t, `drills: {power: {off: 'echo off $QUORATE_HOST >>$LOG; exit `+exit+`', on: 'echo on $QUORATE_ADDRESS >>$LOG'}}`).Goal.File}
+		r := Runner{File: newSetup(t, `drills: {power: {off: 'echo off $QUORATE_HOST >>$LOG; exit `+exit+`', on: 'echo on $QUORATE_ADDRESS >>$LOG'}}`).Goal.File}
 		ctx, undo := context.WithCancel(t.Context())
 		err := r.holdOff(ctx, "w1", undo)
 		if did, _ := os.ReadFile(log); string(did) != "off w1\non 192.0.2.21\n" || (err == nil) != (exit == "0") {
@@ -231,16 +231,16 @@ func TestPowerComesBack(t *testing.T) {
 
 func TestDeposedLeaderIsWaitedFor(t *testing.T) {
 	at := func(holder model.HostID, pid int) *Setup {
-		sc := scene(t, "")
-		sc.Facts = map[model.HostID]inspect.Facts{"cp1": {Services: map[model.Component]service.State{model.Scheduler: {PID: pid}}}}
-		sc.Leases[model.Scheduler] = Lease{Holder: holder}
-		return sc
+		setup := newSetup(t, "")
+		setup.Facts = map[model.HostID]inspect.Facts{"cp1": {Services: map[model.Component]service.State{model.Scheduler: {PID: pid}}}}
+		setup.Leases[model.Scheduler] = Lease{Holder: holder}
+		return setup
 	}
 	unread := at("cp1", 7)
 	clear(unread.Leases)
 	for now, want := range map[*Setup]int{unread: 0, at("cp1", 7): 0, at("cp2", 7): 1, at("cp2", 8): 0} {
-		if said := now.deposed(at("cp1", 7)); len(said) != want {
-			t.Errorf("%s leads: %q", now.Leases[model.Scheduler].Holder, said)
+		if output := now.deposed(at("cp1", 7)); len(output) != want {
+			t.Errorf("%s leads: %q", now.Leases[model.Scheduler].Holder, output)
 		}
 	}
 }
@@ -261,21 +261,21 @@ func TestDrillWaitsForAnElection(t *testing.T) {
 		{"a new scheduler", model.Scheduler, 15 * time.Second, "", "cp3", ""},
 		{"a scheduler that does not use the lease", model.Scheduler, time.Hour, "", "", ""},
 	} {
-		sc := scene(t, "")
-		clear(sc.Leases)
-		for _, is := range sc.HostInfos {
+		setup := newSetup(t, "")
+		clear(setup.Leases)
+		for _, is := range setup.HostInfos {
 			is.Settings["kube-controller-manager/leader-elect"] = at.flag
 		}
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
-			sc.readLease = func(_ context.Context, v model.Component) (Lease, error) {
+			setup.readLease = func(_ context.Context, v model.Component) (Lease, error) {
 				if v == at.of && time.Since(start) < at.elected {
 					return Lease{Holder: "cp2", renewed: "before"}, nil
 				}
 				return Lease{Holder: "cp3", renewed: time.Now().String()}, nil
 			}
-			err := errors.Join(sc.queryLeaders(t.Context()), sc.awaitLeaders(t.Context()))
-			if leader := sc.Leases[at.of].Holder; leader != at.leader || (err == nil) != (at.refusal == "") ||
+			err := errors.Join(setup.queryLeaders(t.Context()), setup.awaitLeaders(t.Context()))
+			if leader := setup.Leases[at.of].Holder; leader != at.leader || (err == nil) != (at.refusal == "") ||
 				err != nil && !strings.Contains(err.Error(), at.refusal) {
 				t.Errorf("%s: %q leads: %v", at.name, leader, err)
 			}
@@ -303,9 +303,9 @@ func TestHostWithCPUPressureIsNamed(t *testing.T) {
 		"no time between": {at("a", "100.00s", "12500000us"), time.Second, false},
 	} {
 		d := Drill{Crowded: c.after.cpuPressure(before), Figures: []Figure{{Predicted: seconds.Seconds(c.predicted), Measured: &slow}}}
-		said := d.Summary()
-		if strings.Contains(said, "CPU") != c.says || c.says && !strings.Contains(said, "cp1 waited for CPU 75 %") {
-			t.Errorf("%s: %s", name, said)
+		output := d.Summary()
+		if strings.Contains(output, "CPU") != c.says || c.says && !strings.Contains(output, "cp1 waited for CPU 75 %") {
+			t.Errorf("%s: %s", name, output)
 		}
 	}
 }

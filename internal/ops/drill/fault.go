@@ -136,12 +136,12 @@ func Names() (names []string) {
 }
 
 // Resolve returns the faults that a drill name stands for in the cluster's current state.
-func (sc *Setup) Resolve(name string) (faults []Fault, err error) {
+func (setup *Setup) Resolve(name string) (faults []Fault, err error) {
 	if name == Triple {
-		name = sc.triple()
+		name = setup.triple()
 	}
 	for part := range strings.SplitSeq(name, "+") {
-		f, err := sc.resolve(strings.TrimSpace(part))
+		f, err := setup.resolve(strings.TrimSpace(part))
 		if err != nil {
 			return nil, err
 		}
@@ -156,13 +156,13 @@ func (sc *Setup) Resolve(name string) (faults []Fault, err error) {
 }
 
 // triple picks the worst three hosts, or two if the load balancer runs on a control plane node.
-func (sc *Setup) triple() string {
+func (setup *Setup) triple() string {
 	how := string(Cut) + "@"
-	if sc.Goal.File.Spec.Drills.Power != nil {
+	if setup.Goal.File.Spec.Drills.Power != nil {
 		how = string(PowerOff) + "@"
 	}
 	roles := []string{leader, worker}
-	if holder := sc.holder(); sc.Have.Hosts[holder].Roles.Has(model.ControlPlane) {
+	if holder := setup.holder(); setup.Have.Hosts[holder].Roles.Has(model.ControlPlane) {
 		roles[0] = vip
 	} else if holder != "" {
 		roles = append(roles, vip)
@@ -171,7 +171,7 @@ func (sc *Setup) triple() string {
 }
 
 // resolve parses ACTION[-SERVICE][@HOST[/OTHER,…]].
-func (sc *Setup) resolve(name string) (f Fault, err error) {
+func (setup *Setup) resolve(name string) (f Fault, err error) {
 	what, where, _ := strings.Cut(name, "@")
 	where, from, parted := strings.Cut(where, "/")
 	action, of, _ := strings.Cut(what, "-")
@@ -189,10 +189,10 @@ func (sc *Setup) resolve(name string) (f Fault, err error) {
 	default:
 		return f, NameError{name}
 	}
-	if f.Host, err = sc.hostOf(where, s.on); err != nil {
+	if f.Host, err = setup.hostOf(where, s.on); err != nil {
 		return f, err
 	}
-	if h := sc.Have.At(f.Host); len(s.components) > 0 {
+	if h := setup.Have.At(f.Host); len(s.components) > 0 {
 		i := slices.IndexFunc(s.components, h.Runs)
 		if i < 0 {
 			return f, fmt.Errorf("%s was not found running on %s", cmp.Or(s.name, "etcd"), f.Host)
@@ -201,31 +201,31 @@ func (sc *Setup) resolve(name string) (f Fault, err error) {
 	}
 	if f.Action == Partition {
 		for other := range strings.SplitSeq(from, ",") {
-			id, err := sc.hostOf(other, leader)
+			id, err := setup.hostOf(other, leader)
 			if err != nil || id == f.Host {
 				return f, cmp.Or(err, fmt.Errorf("%s cannot be cut off from itself", id))
 			}
 			f.From = append(f.From, id)
 		}
 	}
-	return f, sc.possible(f)
+	return f, setup.possible(f)
 }
 
 // possible returns an error if a fault cannot be injected or undone.
-func (sc *Setup) possible(f Fault) error {
-	is, asked := sc.HostInfos[f.Host]
+func (setup *Setup) possible(f Fault) error {
+	is, queried := setup.HostInfos[f.Host]
 	switch {
-	case !asked:
+	case !queried:
 		return fmt.Errorf("%s was not queried: quorate does not log in to it, or could not", f.Host)
-	case f.Action == PowerOff && sc.Goal.File.Spec.Drills.Power == nil:
+	case f.Action == PowerOff && setup.Goal.File.Spec.Drills.Power == nil:
 		return errors.New("the file has no power commands under spec.drills.power")
 	case f.Action == Clock && is.Container:
 		return fmt.Errorf("%s is a container, which shares its host machine's clock", f.Host)
-	case f.Action == DiskSlow && (is.Container || sc.Facts[f.Host].CgroupV1):
+	case f.Action == DiskSlow && (is.Container || setup.Facts[f.Host].CgroupV1):
 		return fmt.Errorf("%s cannot throttle one service's disk: that requires a machine with cgroup v2", f.Host)
 	case (f.Action == Cut || f.Action == Partition) && !is.NFT:
 		return fmt.Errorf("%s has no nft; install nftables there", f.Host)
-	case f.Of == coreDNS && len(sc.DNS[f.Host]) == 0:
+	case f.Of == coreDNS && len(setup.DNS[f.Host]) == 0:
 		return fmt.Errorf("no CoreDNS pod was found on %s", f.Host)
 	}
 	return nil

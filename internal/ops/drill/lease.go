@@ -38,45 +38,45 @@ func leaseOf(ctx context.Context, api *kubeapi.Client, v model.Component) (Lease
 }
 
 // queryLeaders reads the leases.
-func (sc *Setup) queryLeaders(ctx context.Context) error {
+func (setup *Setup) queryLeaders(ctx context.Context) error {
 	for _, v := range leased {
-		l, err := sc.readLease(ctx, v)
+		l, err := setup.readLease(ctx, v)
 		if errors.Is(err, fs.ErrNotExist) { // leader election is off
 			continue
 		} else if err != nil {
 			return err
 		}
-		for id, is := range sc.HostInfos { // a lease names the hostname, which may differ from the node name
+		for id, is := range setup.HostInfos { // a lease names the hostname, which may differ from the node name
 			if is.Settings["name"] == string(l.Holder) {
 				l.Holder = id
 				break
 			}
 		}
-		if sc.elects(v) {
-			sc.Leases[v] = l
+		if setup.elects(v) {
+			setup.Leases[v] = l
 		}
 	}
 	return nil
 }
 
 // elects reports whether a component uses its lease. The lease remains when leader election is switched off.
-func (sc *Setup) elects(v model.Component) bool {
-	return sc.last(func(id model.HostID) bool {
-		return sc.Have.At(id).Runs(v) && sc.HostInfos[id].Settings[v.String()+"/leader-elect"] != "false"
+func (setup *Setup) elects(v model.Component) bool {
+	return setup.last(func(id model.HostID) bool {
+		return setup.Have.At(id).Runs(v) && setup.HostInfos[id].Settings[v.String()+"/leader-elect"] != "false"
 	}) != ""
 }
 
 // awaitLeaders waits until every lease has been renewed, and records its holder. After a leader restarts, its lease names the previous
 // process until it expires. A drill that began then would take that host for the leader, and blame the election on its fault.
-func (sc *Setup) awaitLeaders(ctx context.Context) error {
-	before := maps.Clone(sc.Leases)
+func (setup *Setup) awaitLeaders(ctx context.Context) error {
+	before := maps.Clone(setup.Leases)
 	for end := time.Now().Add(aftermath); wait.Sleep(ctx, every); {
-		err, late := sc.queryLeaders(ctx), time.Now().After(end)
+		err, late := setup.queryLeaders(ctx), time.Now().After(end)
 		for _, v := range leased {
-			switch l, elected := sc.Leases[v]; {
+			switch l, elected := setup.Leases[v]; {
 			case err != nil || !elected || l.Holder != "" && l.renewed != before[v].renewed:
 			case late && v == model.Scheduler: // its configuration file can switch leader election off, or name another lease
-				delete(sc.Leases, v)
+				delete(setup.Leases, v)
 			default:
 				err = fmt.Errorf("no %s has renewed its lease in %s", v, seconds.Seconds(aftermath))
 			}
@@ -90,14 +90,14 @@ func (sc *Setup) awaitLeaders(ctx context.Context) error {
 
 // deposed finds the processes that have lost their lease since an earlier observation. They look healthy until they notice, and
 // then exit.
-func (sc *Setup) deposed(before *Setup) (said []string) {
+func (setup *Setup) deposed(before *Setup) (messages []string) {
 	for _, v := range leased {
 		led := before.Leases[v].Holder
-		lease, read := sc.Leases[v]
-		if pid := sc.Facts[led].Services[v].PID; read && pid > 0 && pid == before.Facts[led].Services[v].PID && led != lease.Holder &&
-			sc.HostInfos[led].Boot == before.HostInfos[led].Boot {
-			said = append(said, fmt.Sprintf("%s on %s has lost its lease and has not restarted yet", v, led))
+		lease, read := setup.Leases[v]
+		if pid := setup.Facts[led].Services[v].PID; read && pid > 0 && pid == before.Facts[led].Services[v].PID && led != lease.Holder &&
+			setup.HostInfos[led].Boot == before.HostInfos[led].Boot {
+			messages = append(messages, fmt.Sprintf("%s on %s has lost its lease and has not restarted yet", v, led))
 		}
 	}
-	return said
+	return messages
 }

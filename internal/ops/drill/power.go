@@ -69,12 +69,12 @@ func (r *Runner) holdOff(ctx context.Context, id model.HostID, made func()) erro
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	said, err := bufio.NewReader(out).ReadString('\n')
-	if said == "\n" {
+	output, err := bufio.NewReader(out).ReadString('\n')
+	if output == "\n" {
 		made()
 		<-ctx.Done()
 	} else if err == nil {
-		err = fmt.Errorf("for %s, spec.drills.power.off %s", id, strings.TrimSpace(said))
+		err = fmt.Errorf("for %s, spec.drills.power.off %s", id, strings.TrimSpace(output))
 	}
 	in.Close()
 	if cmd.Wait() != nil {

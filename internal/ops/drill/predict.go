@@ -101,18 +101,18 @@ var clients = []Measure{Reads, Writes, Watch}
 var waiters = []Measure{Reads, Writes, Watch, PodWatch}
 
 // Predict returns the impact that the named drill would have now.
-func (sc *Setup) Predict(name string) (Drill, error) {
-	faults, err := sc.Resolve(name)
+func (setup *Setup) Predict(name string) (Drill, error) {
+	faults, err := setup.Resolve(name)
 	if err != nil {
 		return Drill{Name: name}, err
 	}
-	then := sc.Have.Clone()
+	then := setup.Have.Clone()
 	d := Drill{Name: name, faults: faults}
 	for _, f := range faults {
 		f.Interim(&then)
 		d.Faults = append(d.Faults, f.String())
 	}
-	p := &forecast{Setup: sc, faults: faults, serving: then.Serving(), bounds: map[Measure]bound{}}
+	p := &forecast{Setup: setup, faults: faults, serving: then.Serving(), bounds: map[Measure]bound{}}
 	for _, part := range []func(Fault){p.etcd, p.apiServer, p.address, p.leadership, p.pods} {
 		for _, f := range faults {
 			part(f)
@@ -122,10 +122,10 @@ func (sc *Setup) Predict(name string) (Drill, error) {
 	d.Outage, d.leases = strings.Join(p.outage, "; "), p.leases
 	for _, m := range measures {
 		b, felt := p.bounds[m]
-		if m == Address && sc.holder() == "" || !felt && (m == Leadership || m == PodRecovery) {
+		if m == Address && setup.holder() == "" || !felt && (m == Leadership || m == PodRecovery) {
 			continue
 		}
-		figure := Figure{Measure: m, Why: b.why, Budget: seconds.Seconds(sc.Goal.File.Spec.Drills.Budget(string(m)))}
+		figure := Figure{Measure: m, Why: b.why, Budget: seconds.Seconds(setup.Goal.File.Spec.Drills.Budget(string(m)))}
 		if b.most < open {
 			figure.Predicted = seconds.Seconds(b.most + slack)
 		}
@@ -196,8 +196,8 @@ func (p *forecast) etcd(f Fault) {
 
 // restarts reports whether a killed process restarts immediately. A kubelet may back off, and adopted units may not restart at
 // all.
-func (sc *Setup) restarts(f Fault) bool {
-	return f.Action == Kill && !f.Pod && !sc.Goal.Layout.Origins.Cloned(model.Kubelet)
+func (setup *Setup) restarts(f Fault) bool {
+	return f.Action == Kill && !f.Pod && !setup.Goal.Layout.Origins.Cloned(model.Kubelet)
 }
 
 // address predicts virtual IP failover, which takes between three and four advertisement intervals.
@@ -241,9 +241,9 @@ func (f Fault) takesNode() bool {
 }
 
 // evicts reports whether the fault is held until one of the node's pods runs elsewhere.
-func (sc *Setup) evicts(f Fault) bool {
+func (setup *Setup) evicts(f Fault) bool {
 	return f.takesNode() && f.lasts() && f.Action != Crash && (f.Action != Hang || f.Of != model.Containerd) &&
-		sc.Have.Hosts[f.Host].Roles.Has(model.Worker)
+		setup.Have.Hosts[f.Host].Roles.Has(model.Worker)
 }
 
 func (p *forecast) pods(f Fault) {
@@ -282,8 +282,8 @@ func (p *forecast) pods(f Fault) {
 }
 
 // nodes counts the nodes without a fault.
-func (sc *Setup) nodes(faults []Fault) (n int) {
-	for id, h := range sc.Have.Hosts {
+func (setup *Setup) nodes(faults []Fault) (n int) {
+	for id, h := range setup.Have.Hosts {
 		n += model.Ordinal(h.Roles.Node() && !hit(faults, id))
 	}
 	return n

@@ -166,9 +166,9 @@ func (p *probes) lookUp(server, name, is string) func(context.Context) error {
 		family = "ip6"
 	}
 	return func(ctx context.Context) error {
-		var asked atomic.Bool
+		var queried atomic.Bool
 		_, err := (&net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			if asked.Swap(true) {
+			if queried.Swap(true) {
 				return nil, net.ErrClosed
 			}
 			return p.from.Dial(ctx, "tcp", net.JoinHostPort(server, "53"))
@@ -178,27 +178,27 @@ func (p *probes) lookUp(server, name, is string) func(context.Context) error {
 }
 
 // routes starts the probes for every route to the API.
-func (p *probes) routes(sc *Setup, api *kubeapi.Client, extra []Route) error {
-	config, err := engine.ClientOf(sc.Observation, "quorate-drill")
+func (p *probes) routes(setup *Setup, api *kubeapi.Client, extra []Route) error {
+	config, err := engine.ClientOf(setup.Observation, "quorate-drill")
 	if err != nil {
 		return err
 	}
-	judged := len(p.lanes)
+	checked := len(p.lanes)
 	for _, r := range extra {
 		if err := p.route(r, config); err != nil {
 			return err
 		}
 	}
-	p.lanes, p.extra = p.lanes[:judged], slices.Clone(p.lanes[judged:])
-	file, servers := sc.Goal.File, len(sc.Have.Serving())
-	to := engine.EndpointFrom(sc.Observation, model.HostID(p.from.Name()))
+	p.lanes, p.extra = p.lanes[:checked], slices.Clone(p.lanes[checked:])
+	file, servers := setup.Goal.File, len(setup.Have.Serving())
+	to := engine.EndpointFrom(setup.Observation, model.HostID(p.from.Name()))
 	if file.Spec.ControlPlaneEndpoint == "" {
 		to = file.Endpoint()
 	}
 	if err := p.route(Route{"endpoint", p.from, to, servers}, config); err != nil {
 		return err
 	}
-	if sc.holder() != "" {
+	if setup.holder() != "" {
 		shared := net.JoinHostPort(file.Spec.VIPAddress(), fmt.Sprint(file.EndpointPort()))
 		p.repeat(Address, "virtual IP", p.to(shared, nil).Connect)
 		if file.Spec.LoadBalancer.OnEveryHost() { // otherwise the virtual IP is the endpoint
@@ -214,11 +214,12 @@ func (p *probes) routes(sc *Setup, api *kubeapi.Client, extra []Route) error {
 }
 
 // workloads starts the canary's probes.
-func (p *probes) workloads(sc *Setup, c *canary) {
+func (p *probes) workloads(setup *Setup, c *canary) {
 	p.repeat(Service, "ClusterIP", p.to(net.JoinHostPort(c.clusterIP, "80"), nil).Get("/health"))
-	p.repeat(Service, "NodePort", p.to(net.JoinHostPort(sc.Have.Hosts[model.HostID(p.from.Name())].Address, c.nodePort), nil).Get("/health"))
-	network := sc.Goal.File.Spec.Network
-	if server, err := sc.Goal.File.Spec.PodDNS(); err == nil && len(sc.DNS) > 0 {
+	node := setup.Have.Hosts[model.HostID(p.from.Name())].Address
+	p.repeat(Service, "NodePort", p.to(net.JoinHostPort(node, c.nodePort), nil).Get("/health"))
+	network := setup.Goal.File.Spec.Network
+	if server, err := setup.Goal.File.Spec.PodDNS(); err == nil && len(setup.DNS) > 0 {
 		p.repeat(DNS, "DNS", p.lookUp(server, canaryName+".kube-system.svc."+network.DNSDomain+".", c.clusterIP))
 	}
 }
@@ -247,8 +248,8 @@ func (p *probes) stop(ctx context.Context) (w WriteCheck, err error) {
 		defer p.mu.Unlock()
 		w.Acknowledged, w.Lost, err = w.Acknowledged+report.Writes, w.Lost+len(report.Lost), cmp.Or(err, failed)
 	})
-	judged := history.Check(p.ops, hostLimit)
-	w.History, w.Why = judged.Verdict.String(), judged.Why
+	checked := history.Check(p.ops, hostLimit)
+	w.History, w.Why = checked.Verdict.String(), checked.Why
 	return w, err
 }
 

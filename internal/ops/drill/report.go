@@ -152,7 +152,7 @@ func (f Figure) Cells() [4]string {
 	return cells
 }
 
-func (d *Drill) judge(err error) {
+func (d *Drill) evaluate(err error) {
 	if err != nil {
 		d.Problems = strings.Split(err.Error(), "\n")
 	}

@@ -60,7 +60,7 @@ type trial struct {
 	*Runner
 	*probes
 	Drill
-	sc     *Setup
+	setup  *Setup
 	api    *kubeapi.Client // a client for an API server without a fault, if there is one
 	begun  time.Duration   // the start of the fault, by the probes' clock
 	boots  []Fault         // injected faults that end with a boot
@@ -70,26 +70,26 @@ type trial struct {
 // Run runs one drill. If ctx ends, it undoes the fault immediately, but still waits for the cluster to recover. After an error, no
 // further drill may run. The drill has a verdict if a fault may have been injected.
 func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
-	sc, err := r.Survey(ctx)
+	setup, err := r.Survey(ctx)
 	// The previous drill's effect on a pod may appear only after the cluster was observed healthy.
 	end := time.Now().Add(aftermath)
-	for r.tried && err == nil && len(sc.Flaws) > 0 && time.Now().Before(end) && wait.Sleep(ctx, 2*time.Second) {
-		sc, err = r.Survey(ctx)
+	for r.tried && err == nil && len(setup.Flaws) > 0 && time.Now().Before(end) && wait.Sleep(ctx, 2*time.Second) {
+		setup, err = r.Survey(ctx)
 	}
-	if err == nil && len(sc.Flaws) == 0 {
-		sc.flaw(sc.awaitLeaders(ctx))
+	if err == nil && len(setup.Flaws) == 0 {
+		setup.flaw(setup.awaitLeaders(ctx))
 		err = ctx.Err()
 	}
 	if err != nil {
 		return Drill{}, err
 	}
-	d, err := r.admit(sc, name)
+	d, err := r.admit(setup, name)
 	if err != nil {
 		return d, err
 	}
 	r.tried = true
-	d.From = sc.probeHost(d.faults)
-	t := &trial{Runner: r, Drill: d, sc: sc, probes: &probes{from: r.Hosts[d.From], epoch: time.Now()}}
+	d.From = setup.probeHost(d.faults)
+	t := &trial{Runner: r, Drill: d, setup: setup, probes: &probes{from: r.Hosts[d.From], epoch: time.Now()}}
 	after := context.WithoutCancel(ctx)
 	t.ctx, t.cancel = context.WithCancel(after)
 	if err := t.prepare(ctx); err != nil {
@@ -110,7 +110,7 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 	t.Lanes = t.timeline(t.begun, t.begun+t.Took.Duration())
 	t.Series = lists.Map(slices.Concat(t.lanes, t.extra), func(l lane) *traffic.Series { return l.Series })
 	err = errors.Join(stopped, unhealed, unread, check.problem())
-	t.judge(err)
+	t.evaluate(err)
 	if unkept := t.api.PutVerdict(after, kubeapi.Verdict{Drill: name, Verdict: t.Verdict, At: t.At}); unkept != nil {
 		t.Notes = append(t.Notes, "status will not show this result: "+unkept.Error())
 	}
@@ -119,18 +119,18 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 
 // prepare starts all probes and waits until they succeed.
 func (t *trial) prepare(ctx context.Context) error {
-	serving := t.sc.Have.Serving()
-	api, err := t.Engine.APIOn(ctx, t.sc.Observation, serving[max(0,
+	serving := t.setup.Have.Serving()
+	api, err := t.Engine.APIOn(ctx, t.setup.Observation, serving[max(0,
 		slices.IndexFunc(serving, func(id model.HostID) bool { return !hit(t.faults, id) }))])
 	if err != nil {
 		return err
 	}
 	t.api = api
-	c, unplaced := placeCanary(ctx, api, t.sc, t.faults)
+	c, unplaced := placeCanary(ctx, api, t.setup, t.faults)
 	if unplaced != nil {
 		t.Notes = append(t.Notes, "workloads were not probed: "+unplaced.Error())
 	} else {
-		t.workloads(t.sc, c)
+		t.workloads(t.setup, c)
 	}
 	var extra []Route
 	if t.Benchmark != nil {
@@ -138,7 +138,7 @@ func (t *trial) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := t.routes(t.sc, api, extra); err != nil {
+	if err := t.routes(t.setup, api, extra); err != nil {
 		return err
 	}
 	if err := t.settle(ctx); err != nil {
@@ -191,7 +191,7 @@ func (t *trial) inject(ctx context.Context) error {
 	errs, ids := make([]error, len(t.faults)), []model.HostID{}
 	for i, f := range t.faults {
 		holders.Go(func() {
-			if errs[i] = t.hold(held, t.sc, f, func() { made.Add(1); t.Say("%s: %s", t.Name, f) }); errs[i] != nil {
+			if errs[i] = t.hold(held, t.setup, f, func() { made.Add(1); t.Say("%s: %s", t.Name, f) }); errs[i] != nil {
 				release()
 			}
 		})
@@ -293,40 +293,40 @@ func (p *probes) unstable() []lane {
 
 // heal waits until the cluster is healthy, the affected hosts have booted, and all probes succeed.
 func (t *trial) heal(ctx context.Context) error {
-	for since, told := time.Now(), time.Now(); ; time.Sleep(2 * time.Second) {
+	for since, reported := time.Now(), time.Now(); ; time.Sleep(2 * time.Second) {
 		// Observing loads the hosts and would distort the measurement, so wait for the probes first, up to a limit.
 		for end := time.Now().Add(outageTime); len(t.unstable()) > 0 && time.Now().Before(end); {
 			time.Sleep(every)
 		}
-		sc, err := t.Survey(ctx)
+		setup, err := t.Survey(ctx)
 		if err != nil {
 			return err
 		}
 		for _, f := range t.boots {
-			if sc.HostInfos[f.Host].Boot != t.sc.HostInfos[f.Host].Boot {
+			if setup.HostInfos[f.Host].Boot != t.setup.HostInfos[f.Host].Boot {
 				continue
-			} else if f.Action == PowerOff && len(sc.Flaws) == 0 {
+			} else if f.Action == PowerOff && len(setup.Flaws) == 0 {
 				return fmt.Errorf("%s has not rebooted: spec.drills.power.off did not power it off", f.Host)
 			}
-			sc.flaw(fmt.Errorf("%s has not booted yet", f.Host))
+			setup.flaw(fmt.Errorf("%s has not booted yet", f.Host))
 		}
-		deposed := sc.deposed(t.sc)
+		deposed := setup.deposed(t.setup)
 		if time.Since(since) < aftermath {
-			sc.Flaws = append(sc.Flaws, deposed...)
+			setup.Flaws = append(setup.Flaws, deposed...)
 		}
 		for _, l := range t.unstable() {
-			sc.flaw(errors.New(l.of.Title()))
+			setup.flaw(errors.New(l.of.Title()))
 		}
 		switch {
-		case len(sc.Flaws) == 0:
-			t.Notes, t.Crowded = append(t.Notes, deposed...), sc.cpuPressure(t.sc)
+		case len(setup.Flaws) == 0:
+			t.Notes, t.Crowded = append(t.Notes, deposed...), setup.cpuPressure(t.setup)
 			return nil
 		case time.Since(since) > healLimit:
 			return fmt.Errorf("the cluster was not observed healthy within %s: %s; next: quorate doctor", seconds.Seconds(healLimit),
-				strings.Join(slices.Compact(sc.Flaws), "; "))
-		case time.Since(told) > 20*time.Second:
-			told = time.Now()
-			t.Say("%s: still waiting: %s", t.Name, sc.Flaws[0])
+				strings.Join(slices.Compact(setup.Flaws), "; "))
+		case time.Since(reported) > 20*time.Second:
+			reported = time.Now()
+			t.Say("%s: still waiting: %s", t.Name, setup.Flaws[0])
 		}
 	}
 }

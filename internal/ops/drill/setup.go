@@ -66,10 +66,10 @@ func (r *Runner) Survey(ctx context.Context) (*Setup, error) {
 	if err != nil {
 		return nil, err
 	}
-	sc := &Setup{Observation: ob, HostInfos: map[model.HostID]HostInfo{}, Leases: map[model.Component]Lease{},
+	setup := &Setup{Observation: ob, HostInfos: map[model.HostID]HostInfo{}, Leases: map[model.Component]Lease{},
 		DNS:   map[model.HostID][]string{},
 		Flaws: status.Of(ob, nil, "not planned", time.Now()).Failures()}
-	if sc.LocalLB, err = component.FailoverTimesOf(ob.Goal.Base); err != nil {
+	if setup.LocalLB, err = component.FailoverTimesOf(ob.Goal.Base); err != nil {
 		return nil, err
 	}
 	var mu sync.Mutex
@@ -83,40 +83,40 @@ func (r *Runner) Survey(ctx context.Context) (*Setup, error) {
 		out, err := r.sh(ctx, id, "read its timeouts", hostInfoScript, args...)
 		mu.Lock()
 		defer mu.Unlock()
-		if sc.flaw(err) {
+		if setup.flaw(err) {
 			return
 		}
 		is := service.Pairs(out, "=")
-		sc.HostInfos[id] = HostInfo{Container: is["container"] != "", NFT: is["nft"] != "", Boot: is["boot"], Settings: is}
+		setup.HostInfos[id] = HostInfo{Container: is["container"] != "", NFT: is["nft"] != "", Boot: is["boot"], Settings: is}
 		if is["left"] != "" {
-			sc.flaw(fmt.Errorf("%s has drill state; unless a drill is running, run quorate drill undo", id))
+			setup.flaw(fmt.Errorf("%s has drill state; unless a drill is running, run quorate drill undo", id))
 		}
 		if out := ob.Facts[id].Balancer.Out; len(out) > 0 {
-			sc.flaw(fmt.Errorf("the load balancer on %s has %s out of rotation", id, strings.Join(out, ", ")))
+			setup.flaw(fmt.Errorf("the load balancer on %s has %s out of rotation", id, strings.Join(out, ", ")))
 		}
 	})
 	if api := r.Engine.AnyAPI(ctx, ob); api == nil {
-		sc.flaw(errors.New("no API server could be queried"))
+		setup.flaw(errors.New("no API server could be queried"))
 	} else {
-		sc.readLease = func(ctx context.Context, v model.Component) (Lease, error) { return leaseOf(ctx, api, v) }
-		leadersErr := sc.queryLeaders(ctx)
-		dnsErr := sc.queryDNS(ctx, api) // does not depend on the leaders
-		sc.flaw(cmp.Or(leadersErr, dnsErr))
+		setup.readLease = func(ctx context.Context, v model.Component) (Lease, error) { return leaseOf(ctx, api, v) }
+		leadersErr := setup.queryLeaders(ctx)
+		dnsErr := setup.queryDNS(ctx, api) // does not depend on the leaders
+		setup.flaw(cmp.Or(leadersErr, dnsErr))
 	}
-	return sc, ctx.Err()
+	return setup, ctx.Err()
 }
 
-func (sc *Setup) flaw(err error) bool {
+func (setup *Setup) flaw(err error) bool {
 	if err != nil {
-		sc.Flaws = append(sc.Flaws, err.Error())
+		setup.Flaws = append(setup.Flaws, err.Error())
 	}
 	return err != nil
 }
 
 // cpuPressure returns the host with the highest CPU pressure since an earlier observation, among those whose kernel reports it.
-func (sc *Setup) cpuPressure(before *Setup) (most *CPUPressure) {
-	for _, id := range slices.Sorted(maps.Keys(sc.HostInfos)) {
-		is, was := sc.HostInfos[id], before.HostInfos[id]
+func (setup *Setup) cpuPressure(before *Setup) (most *CPUPressure) {
+	for _, id := range slices.Sorted(maps.Keys(setup.HostInfos)) {
+		is, was := setup.HostInfos[id], before.HostInfos[id]
 		since := func(key string) time.Duration {
 			to, err := time.ParseDuration(is.Settings[key])
 			from, errFrom := time.ParseDuration(was.Settings[key])
@@ -135,15 +135,15 @@ func (sc *Setup) cpuPressure(before *Setup) (most *CPUPressure) {
 }
 
 // queryDNS queries where CoreDNS runs.
-func (sc *Setup) queryDNS(ctx context.Context, api *kubeapi.Client) error {
+func (setup *Setup) queryDNS(ctx context.Context, api *kubeapi.Client) error {
 	pods, err := podsOf(ctx, api, "k8s-app=kube-dns")
 	for _, p := range pods {
 		if c := p.Spec.Containers[0]; !kubeapi.PodReady(&p) {
-			sc.flaw(fmt.Errorf("the pod %s is not ready", p.Name))
+			setup.flaw(fmt.Errorf("the pod %s is not ready", p.Name))
 		} else if id := model.HostID(p.Spec.NodeName); c.Name == "coredns" {
-			sc.DNS[id], sc.DNSImage = append(sc.DNS[id], string(p.UID)), c.Image
+			setup.DNS[id], setup.DNSImage = append(setup.DNS[id], string(p.UID)), c.Image
 			if probe := cmp.Or(c.ReadinessProbe, c.LivenessProbe); probe != nil {
-				sc.DNSNoticed = time.Duration((probe.FailureThreshold+1)*max(probe.PeriodSeconds, probe.TimeoutSeconds)) * time.Second
+				setup.DNSNoticed = time.Duration((probe.FailureThreshold+1)*max(probe.PeriodSeconds, probe.TimeoutSeconds)) * time.Second
 			}
 		}
 	}
@@ -160,9 +160,9 @@ func podsOf(ctx context.Context, api *kubeapi.Client, label string) ([]corev1.Po
 }
 
 // timeout returns the longest value of a flag among a component's processes. A bare number is in milliseconds, as in etcd.
-func (sc *Setup) timeout(v model.Component, flag string, unset time.Duration) (longest time.Duration) {
-	for id, is := range sc.HostInfos {
-		if text := is.Settings[v.String()+"/"+flag]; sc.Have.At(id).Runs(v) {
+func (setup *Setup) timeout(v model.Component, flag string, unset time.Duration) (longest time.Duration) {
+	for id, is := range setup.HostInfos {
+		if text := is.Settings[v.String()+"/"+flag]; setup.Have.At(id).Runs(v) {
 			d, err := time.ParseDuration(text)
 			if err != nil {
 				d, _ = time.ParseDuration(text + "ms")
@@ -182,37 +182,38 @@ const (
 )
 
 // hostOf resolves a host name or role, or the default role if none is given.
-func (sc *Setup) hostOf(name, usual string) (model.HostID, error) {
-	if sc.Goal.Hosts[model.HostID(name)] != nil {
+func (setup *Setup) hostOf(name, usual string) (model.HostID, error) {
+	if setup.Goal.Hosts[model.HostID(name)] != nil {
 		return model.HostID(name), nil
 	}
-	master := func(id model.HostID) bool { return sc.Have.Hosts[id].Roles.Has(model.ControlPlane) }
-	follows := cmp.Or(sc.last(func(id model.HostID) bool { return master(id) && id != sc.Have.Leader }), sc.last(master))
+	isControlPlane := func(id model.HostID) bool { return setup.Have.Hosts[id].Roles.Has(model.ControlPlane) }
+	follows := cmp.Or(setup.last(func(id model.HostID) bool { return isControlPlane(id) && id != setup.Have.Leader }),
+		setup.last(isControlPlane))
 	role, known := map[string]struct {
 		id   model.HostID
 		what string
 	}{
-		leader:        {sc.Have.Leader, "be the etcd leader"},
+		leader:        {setup.Have.Leader, "be the etcd leader"},
 		follower:      {follows, "be a control plane node"},
-		worker:        {sc.last(func(id model.HostID) bool { return sc.Have.Hosts[id].Roles == model.Worker }), "be a dedicated worker"},
-		vip:           {sc.holder(), "hold a virtual IP"},
-		"balancer":    {cmp.Or(sc.holder(), follows), "be a control plane node"},
-		"controllers": {sc.Leases[model.ControllerManager].Holder, "run the leading controller-manager"},
-		"scheduler":   {sc.Leases[model.Scheduler].Holder, "run the leading scheduler"},
-		"coredns":     {sc.last(func(id model.HostID) bool { return len(sc.DNS[id]) > 0 }), "run CoreDNS"},
+		worker:        {setup.last(func(id model.HostID) bool { return setup.Have.Hosts[id].Roles == model.Worker }), "be a dedicated worker"},
+		vip:           {setup.holder(), "hold a virtual IP"},
+		"balancer":    {cmp.Or(setup.holder(), follows), "be a control plane node"},
+		"controllers": {setup.Leases[model.ControllerManager].Holder, "run the leading controller-manager"},
+		"scheduler":   {setup.Leases[model.Scheduler].Holder, "run the leading scheduler"},
+		"coredns":     {setup.last(func(id model.HostID) bool { return len(setup.DNS[id]) > 0 }), "run CoreDNS"},
 	}[cmp.Or(name, usual)]
 	switch {
 	case !known:
 		return "", fmt.Errorf("%q is neither a host in the file nor one of leader, follower, worker, vip", name)
-	case sc.Goal.Hosts[role.id] == nil:
+	case setup.Goal.Hosts[role.id] == nil:
 		return "", fmt.Errorf("no host in the file was observed to %s", role.what)
 	}
 	return role.id, nil
 }
 
 // last returns the last host in the file that satisfies a predicate, or "".
-func (sc *Setup) last(is func(model.HostID) bool) model.HostID {
-	for _, id := range slices.Backward(sc.Goal.IDs()) {
+func (setup *Setup) last(is func(model.HostID) bool) model.HostID {
+	for _, id := range slices.Backward(setup.Goal.IDs()) {
 		if is(id) {
 			return id
 		}
@@ -221,19 +222,19 @@ func (sc *Setup) last(is func(model.HostID) bool) model.HostID {
 }
 
 // holder returns the host that holds the virtual IP.
-func (sc *Setup) holder() model.HostID {
-	return sc.last(func(id model.HostID) bool {
-		return slices.Contains(sc.Facts[id].Addresses, sc.Goal.File.Spec.VIPAddress())
+func (setup *Setup) holder() model.HostID {
+	return setup.last(func(id model.HostID) bool {
+		return slices.Contains(setup.Facts[id].Addresses, setup.Goal.File.Spec.VIPAddress())
 	})
 }
 
 // probeHost picks the host to probe from, preferably a worker without a fault.
-func (sc *Setup) probeHost(faults []Fault) model.HostID {
+func (setup *Setup) probeHost(faults []Fault) model.HostID {
 	unfit := func(id model.HostID) int {
-		roles := sc.Have.Hosts[id].Roles
+		roles := setup.Have.Hosts[id].Roles
 		return 4*model.Ordinal(!roles.Node()) + 2*model.Ordinal(hit(faults, id)) + model.Ordinal(roles != model.Worker)
 	}
-	return slices.MinFunc(sc.Goal.IDs(), func(a, b model.HostID) int { return unfit(a) - unfit(b) })
+	return slices.MinFunc(setup.Goal.IDs(), func(a, b model.HostID) int { return unfit(a) - unfit(b) })
 }
 
 func hit(faults []Fault, id model.HostID) bool {

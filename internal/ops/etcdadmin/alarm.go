@@ -60,27 +60,27 @@ func (g *Guard) anyVoter(ctx context.Context) (*etcd.Client, error) {
 
 // MayDisarm returns an error if an alarm would be raised again at once, as NOSPACE is by the first write while a database is at its
 // quota. Otherwise, it returns the warnings to show before confirmation.
-func MayDisarm(alarms []Alarm, seen observe.EtcdView) (says []string, err error) {
+func MayDisarm(alarms []Alarm, seen observe.EtcdView) (notes []string, err error) {
 	space := false
 	for _, a := range alarms {
 		switch a.Kind {
 		case etcd.NoSpace:
 			space = true
 		case etcd.Corrupt:
-			says = append(says,
+			notes = append(notes,
 				fmt.Sprintf("CORRUPT means that the data on %s differs from that of the other members. Disarming does not repair it: "+
 					"replace that member first, or clients may read wrong data", cmp.Or(string(a.Host), "member "+a.Member)))
 		}
 	}
 	if !space {
-		return says, nil
+		return notes, nil
 	}
 	for _, id := range slices.Sorted(maps.Keys(seen.Members)) {
 		m := seen.Members[id]
-		st, asked := seen.Status[id]
+		st, queried := seen.Status[id]
 		switch {
-		case !asked || st.Quota == 0:
-			says = append(says, fmt.Sprintf("the size or quota of the database on %s (%s) is unknown: if it is still at its quota, the next "+
+		case !queried || st.Quota == 0:
+			notes = append(notes, fmt.Sprintf("the size or quota of the database on %s (%s) is unknown: if it is still at its quota, the next "+
 				"write raises NOSPACE again", id, m.HexID()))
 		case st.DBSizeInUse >= st.Quota:
 			return nil, refused(fmt.Sprintf("the database on %s has %s in use and a quota of %s, so the next write would raise NOSPACE again", id,
@@ -92,8 +92,8 @@ func MayDisarm(alarms []Alarm, seen observe.EtcdView) (says []string, err error)
 				"run quorate etcd defrag, then disarm")
 		}
 	}
-	slices.Sort(says)
-	return says, nil
+	slices.Sort(notes)
+	return notes, nil
 }
 
 // Disarm clears the given alarms.

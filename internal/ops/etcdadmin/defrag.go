@@ -116,10 +116,10 @@ func (g *Guard) compact(ctx context.Context) error {
 
 // space returns the space on the file system that holds a member's database.
 func (g *Guard) space(ctx context.Context, id model.HostID) (disk.Space, error) {
-	said, err := host.Output(ctx, g.Hosts[id], host.Script{What: "measure free space", Text: `stat -f -c "$1" -- "$2"`,
+	output, err := host.Output(ctx, g.Hosts[id], host.Script{What: "measure free space", Text: `stat -f -c "$1" -- "$2"`,
 		Args: []string{disk.StatFormat, g.Seen.Goal.Layout.Etcd.Member() + "/snap"}})
-	if all := disk.Parse(said); err == nil && len(all) == 1 {
+	if all := disk.Parse(output); err == nil && len(all) == 1 {
 		return all[0], nil
 	}
-	return disk.Space{}, cmp.Or(err, fmt.Errorf("%s: unexpected output from stat: %q", id, said))
+	return disk.Space{}, cmp.Or(err, fmt.Errorf("%s: unexpected output from stat: %q", id, output))
 }

@@ -184,13 +184,13 @@ func TestMayDisarm(t *testing.T) {
 		g := guarded(t, 3)
 		g.Seen.Etcd.Status["cp2"] = etcd.Status{DBSize: c.size << 20, DBSizeInUse: c.used << 20, Quota: c.quota << 20}
 		says, err := MayDisarm(c.alarms, g.Seen.Etcd)
-		said, refused := strings.Join(says, "\n"), ""
+		output, refused := strings.Join(says, "\n"), ""
 		if err != nil {
 			refused = err.Error()
 		}
-		if !strings.Contains(said, c.says) || (c.says == "") != (said == "") || !strings.Contains(refused, c.refused) ||
+		if !strings.Contains(output, c.says) || (c.says == "") != (output == "") || !strings.Contains(refused, c.refused) ||
 			(c.refused == "") != (refused == "") {
-			t.Errorf("%+v: %q, %q", c, said, refused)
+			t.Errorf("%+v: %q, %q", c, output, refused)
 		}
 	}
 	g := guarded(t, 3)

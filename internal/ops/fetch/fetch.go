@@ -80,9 +80,9 @@ func (f Fetcher) Needed(arch string) artifact.Needed {
 }
 
 // FromSource fetches binaries and image sets from a source.
-func FromSource(ctx context.Context, src artifact.Source, v artifact.Versions, arch string, programs []string, sets []artifact.Needed,
+func FromSource(ctx context.Context, src artifact.Source, v artifact.Versions, arch string, binaries []string, sets []artifact.Needed,
 	progress func(artifact.Event)) ([]artifact.File, error) {
-	files, err := src.Fetch(ctx, v, arch, programs, progress)
+	files, err := src.Fetch(ctx, v, arch, binaries, progress)
 	if err != nil {
 		return nil, err
 	}

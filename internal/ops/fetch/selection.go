@@ -35,11 +35,11 @@ func (s Selection) Fetch(ctx context.Context, store *artifact.Store, source stri
 		return nil, InputError{err}
 	}
 	for _, arch := range s.Archs {
-		programs, sets := s.needed(arch)
+		binaries, sets := s.needed(arch)
 		for _, at := range path {
 			names := lists.Map(sets, func(s artifact.Needed) string { return s.Set })
-			report, done := s.Progress(at, artifact.Parts(programs, names...))
-			more, err := FromSource(ctx, src, at, arch, programs, sets, report)
+			report, done := s.Progress(at, artifact.Parts(binaries, names...))
+			more, err := FromSource(ctx, src, at, arch, binaries, sets, report)
 			if done(); err != nil {
 				return nil, err
 			}
@@ -89,7 +89,7 @@ func (s Selection) Checksums(ctx context.Context, v artifact.Versions) (map[stri
 }
 
 // needed returns the binaries and image sets that the file's cluster needs or, without a file, those of every flavour.
-func (s Selection) needed(arch string) (programs []string, sets []artifact.Needed) {
+func (s Selection) needed(arch string) (binaries []string, sets []artifact.Needed) {
 	if !s.AnyCluster {
 		sets = append(sets, goal.Needed(s.File, arch))
 	} else {
@@ -101,7 +101,7 @@ func (s Selection) needed(arch string) (programs []string, sets []artifact.Neede
 		}
 	}
 	for _, n := range sets {
-		programs = lists.Add(programs, n.Binaries...)
+		binaries = lists.Add(binaries, n.Binaries...)
 	}
 	if s.TestImage {
 		last := sets[len(sets)-1]
@@ -111,7 +111,7 @@ func (s Selection) needed(arch string) (programs []string, sets []artifact.Neede
 		last.Images = append(slices.Clone(last.Images), "quorate-test")
 		sets = append(sets, last)
 	}
-	return programs, sets
+	return binaries, sets
 }
 
 // recoveryBinaries returns, by architecture, the binaries for a restore onto new hosts and for the temporary API server of undo, history
@@ -123,11 +123,11 @@ func (s Selection) recoveryBinaries() map[string][]string {
 	}
 	for _, arch := range s.Archs {
 		if names := goal.NeededToRestore(s.File, arch).Binaries; slices.Contains(names, "kubelet") {
-			all[arch] = lists.Set(slices.Concat(names, scratch.Programs))
+			all[arch] = lists.Set(slices.Concat(names, scratch.Binaries))
 		}
 	}
 	if runtime.GOOS == "linux" && all[runtime.GOARCH] == nil {
-		all[runtime.GOARCH] = scratch.Programs
+		all[runtime.GOARCH] = scratch.Binaries
 	}
 	return all
 }

@@ -31,10 +31,10 @@ type contents struct {
 	mismatch    error // why the cluster's keys cannot serve it
 	corrupt     bool  // it has a CORRUPT alarm
 
-	masters    []kubeapi.NodeStatus // its control plane nodes
-	apiServers []string             // the versions in the mirror pods of its API servers
-	version    string               // of Kubernetes; "" if unknown
-	time       time.Time            // of the last renewal of a Lease, which the controllers do every two seconds; zero if unknown
+	controlPlanes []kubeapi.NodeStatus // its control plane nodes
+	apiServers    []string             // the versions in the mirror pods of its API servers
+	version       string               // of Kubernetes; "" if unknown
+	time          time.Time            // of the last renewal of a Lease, which the controllers do every two seconds; zero if unknown
 }
 
 // readContents reads a snapshot, and verifies that the cluster file can serve it.
@@ -103,7 +103,7 @@ func (c contents) warnings() (all []string) {
 func (c *contents) addNode(stored []byte, file *spec.Cluster) {
 	n := kubeapi.DecodeNode(stored)
 	if _, labelled := n.Labels[kubeapi.ControlPlaneLabel]; labelled {
-		c.addresses, c.masters = append(c.addresses, n.Address), append(c.masters, n)
+		c.addresses, c.controlPlanes = append(c.addresses, n.Address), append(c.controlPlanes, n)
 	}
 	if _, gone := file.FoundAndGone()[n.Name]; gone {
 		c.departed = lists.Add(c.departed, model.HostID(n.Name))

@@ -118,7 +118,7 @@ func (r Request) complete(ctx context.Context, found Survey, do *goal.Recovery, 
 // movedSince returns etcd.Recovery.Moved: the addresses that control plane nodes have in a snapshot, and that no host has now.
 func (s Survey) movedSince(old contents) map[string]string {
 	moved := map[string]string{}
-	for _, n := range old.masters {
+	for _, n := range old.controlPlanes {
 		id := model.HostID(n.Name)
 		inUse := slices.ContainsFunc(s.ob.Goal.IDs(), func(other model.HostID) bool {
 			return s.ob.Goal.Hosts[other].Node.Address == n.Address || slices.Contains(s.ob.Facts[other].Addresses, n.Address)

@@ -28,7 +28,7 @@ func (s Survey) Before(from *Source) string {
 // Text describes the data that was found, and what the recovery will lose.
 func (s Survey) Text(do goal.Recovery, from *Source) string {
 	var b strings.Builder
-	silent := s.table(&b)
+	unreachable := s.table(&b)
 	switch {
 	case from != nil && !from.time.IsZero():
 		fmt.Fprintf(&b, "\netcd will be recovered on %s from %s (revision %d, with writes until about %s).\n", do.At, from.given,
@@ -60,9 +60,9 @@ func (s Survey) Text(do goal.Recovery, from *Source) string {
 	if ahead := s.ahead(do.At); from == nil && len(ahead) > 0 {
 		fmt.Fprintf(&b, "  The logs on %s are further ahead, but were not chosen.\n", model.Join(ahead, ", "))
 	}
-	if len(silent) > 0 && from == nil {
+	if len(unreachable) > 0 && from == nil {
 		fmt.Fprintf(&b, "  If %s can be brought back with their disks, do that instead: then nothing is lost, and no recovery is needed.\n",
-			model.Join(silent, ", "))
+			model.Join(unreachable, ", "))
 	}
 	return b.String()
 }
@@ -113,18 +113,18 @@ func dataOf(r goal.Recovery) string {
 }
 
 // table writes a table of each host's etcd data, and returns the hosts that could not be inspected.
-func (s Survey) table(out io.Writer) (silent []model.HostID) {
+func (s Survey) table(out io.Writer) (unreachable []model.HostID) {
 	fmt.Fprintln(out, "etcd data found:")
 	var rows plain.Table
 	rows.Row("  HOST\tDATA\tREVISION\tTERM\tINDEX\tCLUSTER\tETCD")
 	for _, id := range s.ob.Have.Critical() {
-		d, asked := s.data[id]
+		d, queried := s.data[id]
 		err, failed := s.errs[id]
 		switch {
 		case failed:
-			silent = append(silent, id)
+			unreachable = append(unreachable, id)
 			fmt.Fprintf(&rows, "  %s\t?\t?\t?\t?\t?\t%s\n", id, strings.SplitN(err.Error(), "\n", 2)[0])
-		case !asked:
+		case !queried:
 		case !d.There:
 			fmt.Fprintf(&rows, "  %s\tnone\t\t\t\t\t\n", id)
 		default:
@@ -143,7 +143,7 @@ func (s Survey) table(out io.Writer) (silent []model.HostID) {
 		}
 	}
 	fmt.Fprint(out, rows.String())
-	return silent
+	return unreachable
 }
 
 func number(n uint64) string {

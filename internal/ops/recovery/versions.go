@@ -37,7 +37,7 @@ func apiServerVersion(pod corev1.Pod) string {
 func (s Survey) dataVersion(old contents) string {
 	versions := old.apiServers
 	if len(versions) == 0 && s.ob.Goal.File.Spec.Adopted == nil {
-		versions = lists.Map(old.masters, func(n kubeapi.NodeStatus) string { return n.Version })
+		versions = lists.Map(old.controlPlanes, func(n kubeapi.NodeStatus) string { return n.Version })
 	}
 	if versions = lists.Where(versions, func(v string) bool { return release.Series(v) != "" }); len(versions) == 0 {
 		return ""

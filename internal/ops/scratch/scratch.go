@@ -29,8 +29,8 @@ import (
 	"quorate.dev/quorate/internal/util/tempdir"
 )
 
-// Programs are the binaries that Serve needs, in this order.
-var Programs = []string{"etcdutl", "etcd", "kube-apiserver"}
+// Binaries are the binaries that Serve needs, in this order.
+var Binaries = []string{"etcdutl", "etcd", "kube-apiserver"}
 
 // Server is a temporary etcd and API server.
 type Server struct {
@@ -73,13 +73,13 @@ egressSelections:
 
 // Serve restores a snapshot with etcdutl, etcd and kube-apiserver. etcd listens only on a socket in the directory, the API server
 // accepts one certificate, and the cluster's key is never written to disk. Without a snapshot, the server starts empty.
-func (s *Server) Serve(ctx context.Context, programs []artifact.File, snapshot string, encryption []byte,
+func (s *Server) Serve(ctx context.Context, binaries []artifact.File, snapshot string, encryption []byte,
 	o Options) (*kubeapi.Client, error) {
 	const client, peer = "unix://client:0", "unix://peer:0"
 	flags, err := o.flags(snapshot)
 	if err == nil && snapshot != "" {
 		if snapshot, err = filepath.Abs(snapshot); err == nil {
-			err = s.run(ctx, programs[0], nil, "snapshot", "restore", snapshot, "--data-dir=data")
+			err = s.run(ctx, binaries[0], nil, "snapshot", "restore", snapshot, "--data-dir=data")
 		}
 	}
 	if err != nil {
@@ -90,7 +90,7 @@ func (s *Server) Serve(ctx context.Context, programs []artifact.File, snapshot s
 		return nil, err
 	}
 	go func() {
-		s.ended <- s.run(ctx, programs[1], nil, "--data-dir=data", "--listen-client-urls="+client, "--advertise-client-urls="+client,
+		s.ended <- s.run(ctx, binaries[1], nil, "--data-dir=data", "--listen-client-urls="+client, "--advertise-client-urls="+client,
 			"--listen-peer-urls="+peer, "--quota-backend-bytes=-1", "--log-level=error")
 	}()
 	flags = append(flags, "--etcd-servers="+client, "--bind-address="+layout.Loopback, "--secure-port="+port,
@@ -102,7 +102,7 @@ func (s *Server) Serve(ctx context.Context, programs []artifact.File, snapshot s
 	if len(encryption) > 0 {
 		flags = append(flags, "--encryption-provider-config=/dev/stdin")
 	}
-	go func() { s.ended <- s.run(ctx, programs[2], encryption, flags...) }()
+	go func() { s.ended <- s.run(ctx, binaries[2], encryption, flags...) }()
 	limit := 3 * time.Minute
 	if db, err := os.Stat(filepath.Join(s.Dir, "data/member/snap/db")); err == nil {
 		limit += etcd.TimeFor(db.Size())

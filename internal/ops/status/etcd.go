@@ -72,7 +72,7 @@ const (
 // EtcdOf returns the state of etcd in an observation.
 func EtcdOf(ob *observe.Observation) Etcd {
 	e := Etcd{Agreed: ob.Etcd.Agreed, Conflict: ob.Have.Conflict, Members: []Member{}}
-	e.Unasked, _ = unasked(ob, func(id model.HostID) bool {
+	e.Unasked, _ = notQueried(ob, func(id model.HostID) bool {
 		_, member := ob.Etcd.Members[id]
 		return member || ob.Goal.Hosts[id] != nil && ob.Goal.Hosts[id].Node.Etcd
 	})
@@ -82,13 +82,13 @@ func EtcdOf(ob *observe.Observation) Etcd {
 		e.Err = ob.Etcd.Err.Error()
 		for _, id := range ob.Goal.IDs() {
 			if ob.Goal.Hosts[id].Node.Etcd && ob.Facts[id].Err == nil {
-				e.Why = append(e.Why, fmt.Sprintf("%s: %s", id, silent(id, ob.Facts[id], false)))
+				e.Why = append(e.Why, fmt.Sprintf("%s: %s", id, whyNotServing(id, ob.Facts[id], false)))
 			}
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(ob.Etcd.Members)) {
 		m := memberOf(ob, id)
-		if st, asked := ob.Etcd.Status[id]; asked && e.Cluster == "" {
+		if st, queried := ob.Etcd.Status[id]; queried && e.Cluster == "" {
 			e.Cluster = fmt.Sprintf("%x", st.ClusterID)
 		}
 		if m.Role != RoleLearner {
@@ -106,9 +106,9 @@ func EtcdOf(ob *observe.Observation) Etcd {
 
 func memberOf(ob *observe.Observation, id model.HostID) Member {
 	m := ob.Etcd.Members[id]
-	st, asked := ob.Etcd.Status[id]
+	st, queried := ob.Etcd.Status[id]
 	_, inFile := ob.Goal.File.Host(string(id))
-	out := Member{Host: id, ID: m.HexID(), Name: m.Name, InFile: inFile, Role: RoleFollower, Asked: asked,
+	out := Member{Host: id, ID: m.HexID(), Name: m.Name, InFile: inFile, Role: RoleFollower, Asked: queried,
 		Healthy: ob.Have.Hosts[id].Etcd.Healthy.Is(true),
 		Term:    st.Term, Index: st.Index, Applied: st.Applied, Revision: st.Revision, DBSize: st.DBSize, DBUsed: st.DBSizeInUse, Quota: st.Quota,
 		Version: st.Version, Alarms: alarms(ob, st), Errors: st.Errors}
@@ -123,13 +123,13 @@ func memberOf(ob *observe.Observation, id model.HostID) Member {
 		out.Role = RoleLearner
 	case !m.Started():
 		out.Role = RoleUnstarted
-	case asked && st.IsLeader():
+	case queried && st.IsLeader():
 		out.Role = RoleLeader
-	case !asked:
+	case !queried:
 		out.Role = RoleVoter
 	}
 	if !out.Healthy {
-		out.Why, out.Unknown = silent(id, ob.Facts[id], asked), ob.Facts[id].Err != nil
+		out.Why, out.Unknown = whyNotServing(id, ob.Facts[id], queried), ob.Facts[id].Err != nil
 		if corrupt(st) {
 			out.Why = "running, but refusing reads and writes while the CORRUPT alarm is active"
 		}
@@ -156,8 +156,8 @@ func corrupt(st etcd.Status) bool {
 	return slices.ContainsFunc(st.Alarms, func(a etcd.Alarm) bool { return a.Kind == etcd.Corrupt })
 }
 
-// silent explains why a member is not serving.
-func silent(id model.HostID, f inspect.Facts, asked bool) string {
+// whyNotServing explains why a member is not serving.
+func whyNotServing(id model.HostID, f inspect.Facts, queried bool) string {
 	u := f.Services[model.Etcd]
 	switch {
 	case f.Err != nil:
@@ -170,7 +170,7 @@ func silent(id model.HostID, f inspect.Facts, asked bool) string {
 		return fmt.Sprintf("etcd %s (%d restarts): %s shows why", u.Crash(), u.Restarts, u.Logs)
 	case !u.Up:
 		return u.As + " is " + u.Word + " there"
-	case asked:
+	case queried:
 		return "running, but without quorum"
 	}
 	return "running, but not serving"
@@ -230,13 +230,13 @@ func (e Etcd) down() (out []string) {
 
 // complaints returns the alarms and errors that the members report. Every member reports every alarm, so each is listed once.
 func (e Etcd) complaints() (out []string) {
-	told := map[Alarm]bool{}
+	reported := map[Alarm]bool{}
 	for _, m := range e.Members {
 		for _, a := range m.Alarms {
-			if !told[a] {
+			if !reported[a] {
 				out = append(out, a.String()+"; see quorate etcd alarm --help")
 			}
-			told[a] = true
+			reported[a] = true
 		}
 		for _, err := range m.Errors {
 			out = append(out, fmt.Sprintf("%s reports: %s", m.Host, err))

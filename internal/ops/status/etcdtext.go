@@ -75,8 +75,8 @@ func (m Member) state() string {
 
 func (m Member) row() []string {
 	state := m.state()
-	if says := append(lists.Map(m.Alarms, Alarm.String), m.Errors...); len(says) > 0 {
-		state = strings.Join(says, "; ")
+	if parts := append(lists.Map(m.Alarms, Alarm.String), m.Errors...); len(parts) > 0 {
+		state = strings.Join(parts, "; ")
 	}
 	if !m.Asked {
 		return []string{string(m.Host), m.ID, m.Role, state, "-", "-", "-", "-"}

@@ -17,39 +17,39 @@ import (
 // farOff is the clock skew above which a note is added.
 const farOff = 2 * time.Second
 
-// unasked reports why hosts in the file could not be queried, grouping hosts with the same reason. This is the first thing to fix, and
+// notQueried reports why hosts in the file could not be queried, grouping hosts with the same reason. This is the first thing to fix, and
 // does not imply that they are down.
-func (s *Status) unasked(ob *observe.Observation) {
-	says, asked := unasked(ob, func(id model.HostID) bool {
+func (s *Status) notQueried(ob *observe.Observation) {
+	parts, queried := notQueried(ob, func(id model.HostID) bool {
 		_, wanted := ob.Goal.File.Host(string(id))
 		return wanted
 	})
-	for _, l := range says {
+	for _, l := range parts {
 		s.unsure("%s", l)
 	}
-	s.blind = asked == 0 && len(says) > 0
+	s.blind = queried == 0 && len(parts) > 0
 }
 
 // QueryFailures returns the reasons why hosts could not be queried, one line per reason.
 func QueryFailures(ob *observe.Observation) []string {
-	says, _ := unasked(ob, func(model.HostID) bool { return true })
-	return says
+	parts, _ := notQueried(ob, func(model.HostID) bool { return true })
+	return parts
 }
 
-// unasked returns the reasons why some of the selected hosts could not be queried, and the number that could.
-func unasked(ob *observe.Observation, of func(model.HostID) bool) (says []string, asked int) {
+// notQueried returns the reasons why some of the selected hosts could not be queried, and the number that could.
+func notQueried(ob *observe.Observation, of func(model.HostID) bool) (parts []string, queried int) {
 	var by lists.Groups[string, model.HostID]
 	for _, id := range lists.Where(ob.IDs(), of) {
 		if err := ob.Facts[id].Err; err != nil {
 			by.Add(host.Reason(err, string(id)), id)
 		} else {
-			asked++
+			queried++
 		}
 	}
 	for why, hosts := range by.All() {
-		says = append(says, fmt.Sprintf("%s could not be queried: %s", list(hosts), why))
+		parts = append(parts, fmt.Sprintf("%s could not be queried: %s", list(hosts), why))
 	}
-	return says, asked
+	return parts, queried
 }
 
 func (s *Status) hosts(ob *observe.Observation, changes map[model.HostID]int) {

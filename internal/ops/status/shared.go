@@ -66,23 +66,23 @@ func keeper(ob *observe.Observation) model.Component {
 }
 
 func (b LoadBalancer) text(address string) string {
-	var says []string
+	var parts []string
 	switch {
 	case !b.Asked:
 		return "could not be queried"
 	case !b.Up:
-		says = append(says, "down")
+		parts = append(parts, "down")
 	default:
-		says = append(says, "up")
+		parts = append(parts, "up")
 	}
 	if b.Holds {
-		says = append(says, "holds "+address)
+		parts = append(parts, "holds "+address)
 	}
 	if len(b.Backends) > 0 {
-		says = append(says, fmt.Sprintf("routes to %s", list(b.Backends)))
+		parts = append(parts, fmt.Sprintf("routes to %s", list(b.Backends)))
 	}
 	if len(b.Out) > 0 {
-		says = append(says, strings.Join(b.Out, ", ")+" out of rotation")
+		parts = append(parts, strings.Join(b.Out, ", ")+" out of rotation")
 	}
-	return strings.Join(says, ", ")
+	return strings.Join(parts, ", ")
 }

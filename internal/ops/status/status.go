@@ -134,7 +134,7 @@ func Of(ob *observe.Observation, p *plan.Plan, noPlan string, now time.Time) Sta
 	s := Status{Cluster: file.Metadata.Name, Endpoint: file.Endpoint(), Kubernetes: file.Spec.Kubernetes.Version,
 		At:       now.UTC().Truncate(time.Second),
 		Problems: []string{}, Unknown: []string{}, AtRisk: []string{}, Notes: []string{}, ChangeWhy: noPlan}
-	s.unasked(ob)
+	s.notQueried(ob)
 	s.health(ob.Have)
 	s.balancer(ob)
 	s.former(ob)
@@ -249,17 +249,17 @@ func (s *Status) health(c model.Cluster) {
 
 // only adds a note on the impact of losing the control plane node, if there is just one.
 func (s *Status) only(c model.Cluster) {
-	masters := lists.Where(c.Critical(), func(id model.HostID) bool { return c.Hosts[id].Roles.Has(model.ControlPlane) })
-	if len(masters) != 1 {
+	controlPlanes := lists.Where(c.Critical(), func(id model.HostID) bool { return c.Hosts[id].Roles.Has(model.ControlPlane) })
+	if len(controlPlanes) != 1 {
 		return
 	}
 	lost := "so is the cluster, except for what quorate etcd snapshot has saved"
-	if !c.Hosts[masters[0]].Roles.Has(model.EtcdHost) {
+	if !c.Hosts[controlPlanes[0]].Roles.Has(model.EtcdHost) {
 		lost = "so are the cluster's CA keys"
 	}
 	s.note("%s is the only control plane node. While it is down, running pods keep running, but nothing can be changed, failed pods are not "+
 		"replaced, and Service endpoints are not updated; if its disk is lost, %s. Three control plane nodes tolerate the loss of one: "+
-		"add two to the file (docs/high-availability.md)", masters[0], lost)
+		"add two to the file (docs/high-availability.md)", controlPlanes[0], lost)
 }
 
 // tolerance describes what losing one host now would do.
@@ -276,14 +276,14 @@ func tolerance(c model.Cluster, h model.Health) string {
 	for _, id := range h.Fatal {
 		by.Add(loss(c, h, id), string(id))
 	}
-	var says []string
+	var parts []string
 	for what, hosts := range by.All() {
-		says = append(says, "losing "+either(hosts)+" "+what)
+		parts = append(parts, "losing "+either(hosts)+" "+what)
 	}
 	if away := c.NotQueried(); len(away) > 0 {
-		says = append(says, list(away)+", which could not be queried, counts as down here")
+		parts = append(parts, list(away)+", which could not be queried, counts as down here")
 	}
-	return strings.Join(says, "; ")
+	return strings.Join(parts, "; ")
 }
 
 func loss(c model.Cluster, h model.Health, id model.HostID) string {

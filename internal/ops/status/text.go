@@ -32,7 +32,7 @@ func (s Status) Text() string {
 	}
 	table(&b, title, "MEMBER\tID\tROLE\tSTATE\tTERM\tINDEX\tDATABASE\tVERSION", lists.Map(s.Etcd.Members, Member.row))
 	table(&b, "API servers", "HOST\tREADY\tETCD", lists.Map(s.APIServers, func(a APIServer) []string {
-		return []string{string(a.Host), told(a.Asked, a.Ready, a.Why), list(a.Asks)}
+		return []string{string(a.Host), yesNoUnknown(a.Asked, a.Ready, a.Why), list(a.Asks)}
 	}))
 	table(&b, "Node-local load balancers", "HOSTS\tBACKENDS", fold(s.LocalLBs))
 	table(&b, "Load balancers", "HOST\tSTATE", lists.Map(s.LoadBalancers, func(b LoadBalancer) []string {
@@ -45,7 +45,7 @@ func (s Status) Text() string {
 		if n.Ready && n.Why != "" {
 			return []string{string(n.Name), "yes, " + n.Why, n.Version, n.PodCIDR}
 		}
-		return []string{string(n.Name), told(n.Asked, n.Ready, n.Why), dash(n.Version), dash(n.PodCIDR)}
+		return []string{string(n.Name), yesNoUnknown(n.Asked, n.Ready, n.Why), dash(n.Version), dash(n.PodCIDR)}
 	}))
 	table(&b, "Versions that differ from the file", "COMPONENT\tRUNS\tFILE", s.differing())
 	table(&b, "Certificates", "HOST\tFIRST TO EXPIRE\tLEFT\tPROBLEMS", nearest(s.watched()))
@@ -121,22 +121,22 @@ func (h Host) row() []string {
 	if !h.Reached {
 		return []string{string(h.Name), roles, dash(h.Address), "-", "-", "unreachable"}
 	}
-	var says []string
+	var parts []string
 	for _, u := range h.Units {
 		if !u.Up {
-			says = append(says, u.Name+" "+u.State)
+			parts = append(parts, u.Name+" "+u.State)
 		}
 	}
 	if h.Why != "" {
-		says = append(says, "blocked")
+		parts = append(parts, "blocked")
 	}
 	if h.Changes != nil && *h.Changes > 0 {
-		says = append(says, fmt.Sprintf("%d pending", *h.Changes))
+		parts = append(parts, fmt.Sprintf("%d pending", *h.Changes))
 	}
-	if len(says) == 0 {
-		says = []string{"ok"}
+	if len(parts) == 0 {
+		parts = []string{"ok"}
 	}
-	return []string{string(h.Name), roles, h.Address, h.OS, clock(h.Offset.Duration()), strings.Join(says, ", ")}
+	return []string{string(h.Name), roles, h.Address, h.OS, clock(h.Offset.Duration()), strings.Join(parts, ", ")}
 }
 
 // clock formats a signed clock offset, no more precisely than a round trip allows.
@@ -209,9 +209,9 @@ func nearest(certs []Certificate) [][]string {
 	return out
 }
 
-// told formats a yes or no, or "unknown" with the reason if the query failed.
-func told(asked, ok bool, why string) string {
-	if !asked {
+// yesNoUnknown formats a yes or no, or "unknown" with the reason if the query failed.
+func yesNoUnknown(queried, ok bool, why string) string {
+	if !queried {
 		return "unknown: " + why
 	}
 	return yes(ok, why)

@@ -75,7 +75,7 @@ func (s *Status) versions(ob *observe.Observation) {
 
 // agreed lists the running versions if they all match the file, and otherwise returns "".
 func (s Status) agreed() string {
-	var says []string
+	var parts []string
 	for _, v := range s.Versions {
 		switch {
 		case !v.asFile():
@@ -87,9 +87,9 @@ func (s Status) agreed() string {
 		if v.Component == model.Etcd.String() || v.Component == model.Containerd.String() {
 			name = v.Component
 		}
-		says = lists.Add(says, name+" "+v.File)
+		parts = lists.Add(parts, name+" "+v.File)
 	}
-	return strings.Join(says, ", ")
+	return strings.Join(parts, ", ")
 }
 
 // differing returns a row for each component whose running versions differ from the file's.

@@ -87,7 +87,7 @@ var errHeldBack = errors.New("not attempted, because it could start without the 
 // retry handles the items tier by tier, in rounds, until all have succeeded or the timeout has passed. A failure does not hold back
 // Services and stateless workloads, because they may be what a failing webhook needs. It returns the items that failed.
 func (r *run) retry(ctx context.Context, todo []*Item, done func([]*Item), do func(context.Context, *Item) error) (failed []*Item) {
-	begun, said := time.Now(), ""
+	begun, reported := time.Now(), ""
 	for {
 		last, mayHelp := time.Since(begun) >= r.job.Timeout, false
 		for tier := range tiers {
@@ -113,8 +113,8 @@ func (r *run) retry(ctx context.Context, todo []*Item, done func([]*Item), do fu
 		if last || !mayHelp || ctx.Err() != nil {
 			return failed
 		}
-		if waiting := failed[0].failure(); waiting != said && time.Since(begun) > 2*time.Second {
-			said = waiting
+		if waiting := failed[0].failure(); waiting != reported && time.Since(begun) > 2*time.Second {
+			reported = waiting
 			r.Say("retrying for up to %s: %s", seconds.Seconds(r.job.Timeout), waiting)
 		}
 		if !wait.Sleep(ctx, min(max(retryPause, time.Since(begun)/10), 5*time.Second)) {

@@ -55,11 +55,11 @@ func (s *Storage) useKeys(bundle *files.Bundle, g *etcdadmin.Guard) error {
 // Scratch returns a function that starts server, with the binaries that get returns.
 func (s Storage) Scratch(server *scratch.Server, get func() ([]artifact.File, error)) Scratch {
 	return func(ctx context.Context) (*kubeapi.Client, clientv3.KV, error) {
-		programs, err := get()
+		binaries, err := get()
 		if err != nil {
 			return nil, nil, err
 		}
-		api, err := server.Serve(context.WithoutCancel(ctx), programs, "", s.Encryption, s.Options) // until the server is closed
+		api, err := server.Serve(context.WithoutCancel(ctx), binaries, "", s.Encryption, s.Options) // until the server is closed
 		if err != nil {
 			return nil, nil, err
 		}

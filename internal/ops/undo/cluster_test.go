@@ -85,8 +85,8 @@ func start(t testing.TB, dir, name string, args ...string) {
 func newScratch(t testing.TB) (Scratch, *scratch.Server) {
 	server := testenv.Must(scratch.New())
 	t.Cleanup(server.Close)
-	programs := scratchtest.Programs(t)
-	return Storage{Encryption: []byte(encryption)}.Scratch(server, func() ([]artifact.File, error) { return programs, nil }), server
+	binaries := scratchtest.Binaries(t)
+	return Storage{Encryption: []byte(encryption)}.Scratch(server, func() ([]artifact.File, error) { return binaries, nil }), server
 }
 
 func startCluster(t testing.TB) *cluster {

@@ -16,7 +16,7 @@ import (
 func adoptOne(t *testing.T, more map[string]string) (text, report string) {
 	t.Helper()
 	more["ca"], more["kubernetes"] = pemOf(t, "ca", true), pemOf(t, "kubernetes", false)
-	c := Find(t.Context(), []host.Host{master(t, "cp1", "10.0.0.11", more)}, nil, nil)
+	c := Find(t.Context(), []host.Host{controlPlane(t, "cp1", "10.0.0.11", more)}, nil, nil)
 	c.NodesErr, c.Version = "", "v1.36.3"
 	out, err := c.File(Options{SSH: spec.SSH{User: "root"}, Now: time.Unix(1800000000, 0)})
 	return string(out), c.Report(err).Text()

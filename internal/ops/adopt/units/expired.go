@@ -39,15 +39,15 @@ func (c *Cluster) fromEtcd(ctx context.Context, h host.Host, seen Host, caKey []
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	server, _ := seen.Service("kube-apiserver")
-	said, err := host.Output(ctx, h, host.Script{What: "query the kube-apiserver version", Text: `"$1" --version`,
+	output, err := host.Output(ctx, h, host.Script{What: "query the kube-apiserver version", Text: `"$1" --version`,
 		Args: []string{server.Binary}})
 	if err != nil {
 		return err
 	}
-	c.NodesErr, c.Version, c.stored = "", strings.TrimPrefix(said, "Kubernetes "), kept.From+" on "+seen.Name
+	c.NodesErr, c.Version, c.stored = "", strings.TrimPrefix(output, "Kubernetes "), kept.From+" on "+seen.Name
 	for _, n := range kept.Nodes {
 		if i := slices.IndexFunc(n.Status.Addresses, func(a corev1.NodeAddress) bool { return a.Type == corev1.NodeInternalIP }); i >= 0 {
 			c.Nodes[n.Status.Addresses[i].Address] = n.Name

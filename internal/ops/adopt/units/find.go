@@ -33,7 +33,7 @@ type Cluster struct {
 // and as nodes. connect opens a connection to a discovered host; if it is nil, only the seeds are inspected. caKey is the same as
 // Options.CAKey.
 func Find(ctx context.Context, seeds []host.Host, caKey []byte, connect func(name, address string) host.Host) Cluster {
-	c := Cluster{Hosts: lookAll(ctx, seeds), Nodes: map[string]string{}}
+	c := Cluster{Hosts: inspectAll(ctx, seeds), Nodes: map[string]string{}}
 	c.askNodes(ctx, seeds, caKey)
 	for range 2 { // discovered hosts may refer to further hosts
 		if connect == nil {
@@ -46,7 +46,7 @@ func Find(ctx context.Context, seeds []host.Host, caKey []byte, connect func(nam
 				more, at = append(more, connect(cmp.Or(c.Nodes[address], address), address)), append(at, address)
 			}
 		}
-		for i, h := range lookAll(ctx, more) {
+		for i, h := range inspectAll(ctx, more) {
 			h.Address = at[i]
 			c.Hosts = append(c.Hosts, h)
 			_ = more[i].Close() // nothing was written
@@ -72,7 +72,7 @@ func rank(h Host) int {
 	return 1
 }
 
-func lookAll(ctx context.Context, hosts []host.Host) []Host {
+func inspectAll(ctx context.Context, hosts []host.Host) []Host {
 	out := make([]Host, len(hosts))
 	host.Each(hosts, func(i int, h host.Host) { out[i] = Inspect(ctx, h) })
 	return out
@@ -158,7 +158,7 @@ func nodesOf(ctx context.Context, h host.Host, seen Host) (nodes []kubeapi.NodeS
 	if file == "" {
 		return nil, "", errors.New("no controller-manager with a kubeconfig runs on the same host")
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	text, err := h.ReadFile(ctx, file)
 	if err != nil {

@@ -160,7 +160,7 @@ func (c Cluster) keys(g *Findings) {
 	}
 	for _, ca := range lists.Set(cas) {
 		if !found[ca] {
-			g.add(strings.Join(c.masters(), ", "), "the key of "+ca+" was found on no host",
+			g.add(strings.Join(c.controlPlanes(), ", "), "the key of "+ca+" was found on no host",
 				"certificates cannot be issued: you need it before hosts join or leave, or addresses change")
 		}
 	}
@@ -173,7 +173,7 @@ func (c Cluster) keys(g *Findings) {
 	}
 }
 
-func (c Cluster) masters() (out []string) {
+func (c Cluster) controlPlanes() (out []string) {
 	for _, h := range c.Hosts {
 		if _, is := h.Service("kube-apiserver"); is {
 			out = append(out, h.Name)

@@ -23,8 +23,8 @@ var unitsScript string
 //go:embed files.sh
 var filesScript string
 
-// lookTimeout is the time limit for one query to a host.
-const lookTimeout = 30 * time.Second
+// queryTimeout is the time limit for one query to a host.
+const queryTimeout = 30 * time.Second
 
 // Host is what was observed on one host. Problem is set if the host could not be inspected.
 type Host struct {
@@ -120,7 +120,7 @@ func (h Host) flag(component, name string) string {
 // Inspect inspects one host. Errors are reported in the Problem fields of the result.
 func Inspect(ctx context.Context, h host.Host) Host {
 	ask := func(what, text string) (host.Reply, error) {
-		ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+		ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 		defer cancel()
 		return host.Query(ctx, h, host.Script{What: what, Text: text, Secret: true})
 	}

@@ -229,7 +229,7 @@ func (m *maker) endpoint() {
 		m.refuse("no kubelet or administrator kubeconfig specifies a server")
 		return
 	}
-	planes := m.masters()
+	planes := m.controlPlanes()
 	at, ip := net.JoinHostPort(name, port), net.ParseIP(name)
 	switch local := name == "localhost" || ip != nil && ip.IsLoopback(); {
 	case local && len(s.Adopted.Runs[model.Nginx.String()]) > 0:

@@ -98,7 +98,7 @@ func TestFile(t *testing.T) {
 	make := func(more map[string]string) (string, error) {
 		second := maps.Clone(all)
 		maps.Copy(second, more)
-		c := Find(t.Context(), []host.Host{master(t, "cp1", "10.0.0.11", all), master(t, "cp2", "10.0.0.12", second)}, nil, nil)
+		c := Find(t.Context(), []host.Host{controlPlane(t, "cp1", "10.0.0.11", all), controlPlane(t, "cp2", "10.0.0.12", second)}, nil, nil)
 		c.NodesErr, c.Version = "", "v1.36.3" // as an API server reports it
 		text, err := c.File(Options{SSH: spec.SSH{User: "root"}, Now: time.Unix(1800000000, 0)})
 		return string(text), err
@@ -142,7 +142,7 @@ func TestFileWithCAKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := map[string]string{"ca": string(shared.CA.Cert), "kubernetes": pemOf(t, "kubernetes", false), "keys": ""}
-	c := Find(t.Context(), []host.Host{master(t, "cp1", "10.0.0.11", all)}, nil, nil)
+	c := Find(t.Context(), []host.Host{controlPlane(t, "cp1", "10.0.0.11", all)}, nil, nil)
 	c.NodesErr, c.Version = "", "v1.36.3"
 	o := Options{SSH: spec.SSH{User: "root"}, Now: time.Unix(1800000000, 0), CAKeyFile: "/home/me/cfssl/ca-key.pem", CAKey: shared.CA.Key}
 	text, err := c.File(o)
@@ -158,7 +158,7 @@ func TestFileWithCAKey(t *testing.T) {
 // A failing unit counts as part of the cluster only if expired certificates explain the failure.
 func TestUnitsThatFail(t *testing.T) {
 	for now, want := range map[string]bool{"1800000000": false, "2200000000": true} {
-		h := master(t, "cp1", "10.0.0.11", map[string]string{"now": now, "kubernetes": pemOf(t, "kubernetes", false),
+		h := controlPlane(t, "cp1", "10.0.0.11", map[string]string{"now": now, "kubernetes": pemOf(t, "kubernetes", false),
 			"running": "kube-apiserver 0 kube-apiserver.service /opt/k8s/bin/kube-apiserver\nkubelet 0 kubelet.service /usr/bin/kubelet\n"})
 		seen := Find(t.Context(), []host.Host{h}, nil, nil).Hosts[0]
 		_, server := seen.Service("kube-apiserver")

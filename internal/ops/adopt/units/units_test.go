@@ -43,8 +43,8 @@ func pemOf(t *testing.T, name string, ca bool) string {
 	return string(pkitest.SelfSigned(t, c, key))
 }
 
-// master returns a fake control plane node of the hand-built cluster. more overrides parts of its script output, or adds units.
-func master(t *testing.T, name, address string, more map[string]string) host.Host {
+// controlPlane returns a fake control plane node of the hand-built cluster. more overrides parts of its script output, or adds units.
+func controlPlane(t *testing.T, name, address string, more map[string]string) host.Host {
 	own := func(text string) string { return strings.ReplaceAll(text, "=10.0.0.11 ", "="+address+" ") }
 	argv := base64.StdEncoding.EncodeToString([]byte("/opt/k8s/bin/kube-scheduler\x00--leader-elect=true\x00--kubeconfig\x00" +
 		"/etc/kubernetes/kube-scheduler.kubeconfig\x00--bind-address=0.0.0.0\x00--v=2\x00"))
@@ -91,7 +91,8 @@ func master(t *testing.T, name, address string, more map[string]string) host.Hos
 
 func TestReport(t *testing.T) {
 	more := map[string]string{"ca": pemOf(t, "kubernetes-ca", true), "kubernetes": pemOf(t, "kubernetes", false)}
-	hosts := map[string]host.Host{"10.0.0.11": master(t, "cp1", "10.0.0.11", more), "10.0.0.12": master(t, "cp2", "10.0.0.12", more)}
+	hosts := map[string]host.Host{"10.0.0.11": controlPlane(t, "cp1", "10.0.0.11", more),
+		"10.0.0.12": controlPlane(t, "cp2", "10.0.0.12", more)}
 	lost := hosttest.New("10.0.0.13")
 	lost.Exit(1, "no route to host")
 	c := Find(t.Context(), []host.Host{hosts["10.0.0.11"]}, nil, func(_, address string) host.Host {
@@ -161,7 +162,7 @@ func TestFindings(t *testing.T) {
 			strings.Replace(file(t, "kube-nginx.conf"), "10.0.0.12", "10.0.0.99", 1), "lists 10.0.0.99"},
 	} {
 		more := map[string]string{"ca": ca, "kubernetes": soon, c.part: c.text}
-		got := Find(t.Context(), []host.Host{master(t, "cp1", "10.0.0.11", more)}, nil, nil).Report(nil).Text()
+		got := Find(t.Context(), []host.Host{controlPlane(t, "cp1", "10.0.0.11", more)}, nil, nil).Report(nil).Text()
 		if !strings.Contains(got, c.says) {
 			t.Errorf("%s: the report does not say %q:\n%s", name, c.says, got)
 		}
@@ -173,7 +174,7 @@ func TestSecrets(t *testing.T) {
 	more := map[string]string{"ca": pemOf(t, "ca", true), "kubernetes": pemOf(t, "kubernetes", false),
 		"file /etc/systemd/system/kube-scheduler.service": "[Service]\n" +
 			"ExecStart=/x --bootstrap-token=hidden1 --some-password hidden2 --token-ttl=1\n"}
-	c := Find(t.Context(), []host.Host{master(t, "cp1", "10.0.0.11", more)}, nil, nil)
+	c := Find(t.Context(), []host.Host{controlPlane(t, "cp1", "10.0.0.11", more)}, nil, nil)
 	out, _ := json.Marshal(c.Report(nil))
 	if text := c.Report(nil).Text(); strings.Contains(text+string(out), "hidden") || !strings.Contains(text, "--bootstrap-token=(not shown)") {
 		t.Error(text)

@@ -25,7 +25,7 @@ type Job struct {
 	Name     string           // with Time and Notes, describes a File that was extracted from a backup
 	Time     time.Time
 	Notes    []string
-	Binaries func(artifact.Versions) ([]artifact.File, error) // returns scratch.Programs
+	Binaries func(artifact.Versions) ([]artifact.File, error) // returns scratch.Binaries
 }
 
 // Result is the outcome of a rehearsal.
@@ -97,7 +97,7 @@ func (j Job) Run(ctx context.Context) (r Result, err error) {
 	if r.Problems, err = undecryptable(snap.Plain, with.encryption); err != nil {
 		return r, err
 	}
-	programs, err := j.Binaries(with.versions)
+	binaries, err := j.Binaries(with.versions)
 	if err != nil {
 		return r, err
 	}
@@ -107,7 +107,7 @@ func (j Job) Run(ctx context.Context) (r Result, err error) {
 	}
 	defer s.Close()
 	begun := time.Now()
-	api, err := s.Serve(ctx, programs, snap.Plain, with.encryption, with.Options)
+	api, err := s.Serve(ctx, binaries, snap.Plain, with.encryption, with.Options)
 	if err != nil {
 		return r, fmt.Errorf("restore %s: %w", r.Snapshot.Path, err)
 	}

@@ -46,7 +46,7 @@ func TestWithoutACluster(t *testing.T) {
 			if v.Kubernetes != "v1.36.3" {
 				t.Errorf("the binaries of %s were requested", v.Kubernetes)
 			}
-			return scratchtest.Programs(t), nil
+			return scratchtest.Binaries(t), nil
 		}}.Run(t.Context())
 		if err != nil {
 			t.Fatal(err)

@@ -24,9 +24,9 @@ type Cluster struct {
 	*scratch.Server
 }
 
-// Programs returns scratch.Programs from the artifact store.
-func Programs(t testing.TB) (all []artifact.File) {
-	for _, name := range scratch.Programs {
+// Binaries returns scratch.Binaries from the artifact store.
+func Binaries(t testing.TB) (all []artifact.File) {
+	for _, name := range scratch.Binaries {
 		f := artifact.File{Name: name}
 		f.Path = artifacttest.Binary(t, artifacttest.Versions(t), name)
 		all = append(all, f)
@@ -44,7 +44,7 @@ func Serve(t testing.TB, snapshot string, encryption []byte, o scratch.Options) 
 	s, err := scratch.New()
 	testenv.Check(t, err)
 	t.Cleanup(s.Close)
-	api, err := s.Serve(t.Context(), Programs(t), snapshot, encryption, o)
+	api, err := s.Serve(t.Context(), Binaries(t), snapshot, encryption, o)
 	testenv.Check(t, err)
 	return Cluster{api, s}
 }

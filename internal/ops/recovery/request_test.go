@@ -58,7 +58,7 @@ func apiServer(node, version string) [2]string {
 "annotations": {"kubernetes.io/config.mirror": "1"}}, "spec": {"containers": [{"image": "example.com/kube-apiserver:` + version + `"}]}}`}
 }
 
-func master(name, address, version string) [2]string {
+func controlPlane(name, address, version string) [2]string {
 	return [2]string{"/registry/minions/" + name, fmt.Sprintf(`{"metadata": {"name": %q, "labels": {"node-role.kubernetes.io/control-plane": ""}},
 "status": {"addresses": [{"type": "InternalIP", "address": %q}], "nodeInfo": {"kubeletVersion": %q}}}`, name, address, version)}
 }
@@ -170,8 +170,8 @@ func TestResuming(t *testing.T) {
 			h.Etcd.Recovery = model.RecoveryState{Chosen: first.Model(), Staged: !c.swapped, InPlace: c.swapped}
 		})
 		do, text, err := choose(t, s, c.second)
-		anew := strings.HasPrefix(c.want, startsOver)
-		if err != nil || !strings.Contains(text, c.want) || (do.ID != first.ID) != anew || (do.Snapshot != first.Snapshot) != anew {
+		restarts := strings.HasPrefix(c.want, startsOver)
+		if err != nil || !strings.Contains(text, c.want) || (do.ID != first.ID) != restarts || (do.Snapshot != first.Snapshot) != restarts {
 			t.Errorf("%s: %v\n%s", title, err, text)
 		}
 	}
@@ -182,7 +182,7 @@ func TestVersionOfTheData(t *testing.T) {
 	version := func(entries ...[2]string) string {
 		return s.dataVersion(testenv.Must(readContents(scratchtest.With(t, entries...), s.ob)))
 	}
-	lagging := master("cp2", "192.0.2.2", "v1.33.1")
+	lagging := controlPlane("cp2", "192.0.2.2", "v1.33.1")
 	midway, unknown := version(apiServer("cp1", "v1.36.3"), apiServer("cp2", "v1.35.1"), lagging), version(lagging)
 	s.ob.Goal.File.Spec.Adopted = nil
 	if created := version(lagging); midway != "v1.35.1" || unknown != "" || created != "v1.33.1" {
@@ -210,7 +210,7 @@ func TestRestoreBeforeAnUpgrade(t *testing.T) {
 func TestSnapshotFromBeforeAMove(t *testing.T) {
 	s := standing(t, "")
 	for address, want := range map[string]map[string]string{"198.51.100.2": {"cp2": "198.51.100.2"}, "192.0.2.2": nil, "192.0.2.21": nil} {
-		do, _, err := choose(t, s, Request{Snapshot: scratchtest.With(t, master("cp2", address, ""))})
+		do, _, err := choose(t, s, Request{Snapshot: scratchtest.With(t, controlPlane("cp2", address, ""))})
 		if err != nil || !maps.Equal(do.Moved, want) {
 			t.Errorf("at %s: %v, %v", address, do.Moved, err)
 		}

@@ -56,8 +56,8 @@ func (c *Cluster) FoundAddress(name string) string { return c.Spec.adopted().Add
 
 var plainPath = regexp.MustCompile(`^(/[A-Za-z0-9_.@+-]+)+$`)
 
-// judgeAdoptedLists checks the addresses, certificates and components of the adopted hosts.
-func judgeAdoptedLists(r *report, a *Adopted) {
+// validateAdoptedLists checks the addresses, certificates and components of the adopted hosts.
+func validateAdoptedLists(r *report, a *Adopted) {
 	for _, name := range sorted(a.Addresses) {
 		if _, err := netip.ParseAddr(a.Addresses[name]); err != nil || !slices.Contains(a.Hosts, name) {
 			r.bad(child("spec.adopted.addresses", name), "the address of a host in spec.adopted.hosts", "%s is not valid", shown(a.Addresses[name]))
@@ -72,7 +72,7 @@ func judgeAdoptedLists(r *report, a *Adopted) {
 	}
 	for _, v := range sorted(a.Runs) {
 		if known := AdoptedKeys("Runs"); !slices.Contains(known, v) {
-			r.bad(child("spec.adopted.runs", v), oneOf(known), "unknown key%s", meant(v, known))
+			r.bad(child("spec.adopted.runs", v), oneOf(known), "unknown key%s", didYouMean(v, known))
 		}
 		for _, name := range a.Runs[v] {
 			if !slices.Contains(a.Hosts, name) {
@@ -82,19 +82,19 @@ func judgeAdoptedLists(r *report, a *Adopted) {
 	}
 }
 
-// judgeAdoptedUnits applies the rules for a cluster of hand-written units.
-func judgeAdoptedUnits(r *report, c *Cluster) {
+// validateAdoptedUnits applies the rules for a cluster of hand-written units.
+func validateAdoptedUnits(r *report, c *Cluster) {
 	if c.Spec.Adopted.EtcdUnit {
 		r.bad("spec.adopted.etcdUnit", "none", "this only applies to clusters adopted from kubeadm")
 	}
 	if c.Spec.Adopted.OwnImages() {
 		r.bad("spec.adopted", "no imageRepository, dnsImage or etcdImage", "image names apply only to clusters adopted from kubeadm")
 	}
-	judgeJoining(r, c)
+	validateJoining(r, c)
 }
 
-// judgeJoining checks the hosts that join a cluster with hand-written units.
-func judgeJoining(r *report, c *Cluster) {
+// validateJoining checks the hosts that join a cluster with hand-written units.
+func validateJoining(r *report, c *Cluster) {
 	for i, h := range c.Spec.Hosts {
 		at := fmt.Sprintf("spec.hosts[%d]", i)
 		if l, works := layout.Systemd().WithRuntime(h.CRISocket); works && l.CRIO {

@@ -38,7 +38,7 @@ spec:
     - {name: cp1, address: 192.0.2.11, roles: [control-plane]}
     - {name: w1, address: 192.0.2.21, roles: [worker]}
 `
-	for _, c := range []struct{ old, new, says string }{
+	for _, c := range []struct{ old, new, message string }{
 		{"", "", ""},
 		{"    - {name: w1", "    - {name: cp2, address: 192.0.2.12, roles: [control-plane]}\n    - {name: w1", ""},
 		{"hosts: [cp1, w1]\n    runs: {etcd: cp1, kube-apiserver: cp1, kubelet: [w1]}", "hosts: [cp1]\n    runs: {etcd: cp1}",
@@ -53,7 +53,7 @@ spec:
 		{"from: units", "from: kubeadm", "the other keys only apply to clusters with hand-written units"},
 	} {
 		_, _, err := Parse("cluster.yaml", []byte(strings.Replace(file, c.old, c.new, 1)))
-		expectError(t, c.old+" as "+c.new, err, c.says)
+		expectError(t, c.old+" as "+c.new, err, c.message)
 	}
 }
 
@@ -91,8 +91,8 @@ spec:
     - {name: cp1, address: 192.0.2.11, roles: [control-plane]}
     - {name: 192.0.2.21, address: 192.0.2.21, roles: [worker]}
     - {address: 192.0.2.22, roles: [worker], name: `
-	for name, says := range map[string]string{"192.0.2.22": "", "w2": "write 192.0.2.22"} {
+	for name, message := range map[string]string{"192.0.2.22": "", "w2": "write 192.0.2.22"} {
 		_, _, err := Parse("cluster.yaml", []byte(file+name+"}\n"))
-		expectError(t, name, err, says)
+		expectError(t, name, err, message)
 	}
 }

@@ -46,7 +46,7 @@ type RequestError struct{ error }
 // refuse returns the reason why etcd must not be recovered now, or nil if it may be.
 func (r Request) refuse(ob *observe.Observation) error {
 	begun, is := r.begun(ob)
-	silent := lists.Where(slices.Sorted(maps.Keys(ob.Have.Hosts)), func(id model.HostID) bool { return !ob.Have.Hosts[id].Up() })
+	unreachable := lists.Where(slices.Sorted(maps.Keys(ob.Have.Hosts)), func(id model.HostID) bool { return !ob.Have.Hosts[id].Up() })
 	switch {
 	case ob.Have.Conflict != "":
 		return fmt.Errorf("%w: %s", ErrRefused, ob.Have.Conflict)
@@ -60,17 +60,17 @@ func (r Request) refuse(ob *observe.Observation) error {
 	case r.Snapshot == "" && !ob.Have.Bootstrapped():
 		return fmt.Errorf("%w: etcd has never run on these hosts, so they have no data to recover; to bring back a lost cluster on them, "+
 			"run: %s SNAPSHOT", ErrRefused, r.Command("etcd restore"))
-	case len(silent) == len(ob.Have.Hosts):
+	case len(unreachable) == len(ob.Have.Hosts):
 		return fmt.Errorf("%w: %s\netcd's state is unknown; it may be healthy", ErrRefused, strings.Join(status.QueryFailures(ob), "\n"))
 	case ob.Shared == nil:
 		return fmt.Errorf("%w: %s", ErrRefused, strings.Join(append(status.QueryFailures(ob), r.noKeys()), "\n"))
-	case r.Host == "" && len(barred(ob.Have)) > 0 && r.Snapshot != "": // a reinstalled host has a new SSH host key
+	case r.Host == "" && len(inaccessible(ob.Have)) > 0 && r.Snapshot != "": // a reinstalled host has a new SSH host key
 		return fmt.Errorf("%w: %s\n%s may still be serving: fix that first, or choose a host with --host", ErrRefused,
-			strings.Join(status.QueryFailures(ob), "\n"), model.Join(barred(ob.Have), ", "))
-	case r.Host == "" && len(barred(ob.Have)) > 0:
+			strings.Join(status.QueryFailures(ob), "\n"), model.Join(inaccessible(ob.Have), ", "))
+	case r.Host == "" && len(inaccessible(ob.Have)) > 0:
 		return fmt.Errorf("%w: %s could not be queried and may still be serving: `%s` shows why; fix that first, or choose a host with --host",
 			ErrRefused,
-			model.Join(barred(ob.Have), ", "), r.Command("status"))
+			model.Join(inaccessible(ob.Have), ", "), r.Command("status"))
 	case r.Snapshot == "" && ob.Have.OnlyDamagedData():
 		return fmt.Errorf("%w: etcd's data is damaged on every host that has any; %s", ErrRefused, ob.RestoreAdvice(r.Command))
 	case r.Host == "" && r.Snapshot == "" && !ob.Have.QuorumMayBeLost():
@@ -80,8 +80,8 @@ func (r Request) refuse(ob *observe.Observation) error {
 	return nil
 }
 
-// barred returns the etcd members that could not be queried although their hosts respond, as when SSH login fails.
-func barred(c model.Cluster) []model.HostID {
+// inaccessible returns the etcd members that could not be queried although their hosts respond, as when SSH login fails.
+func inaccessible(c model.Cluster) []model.HostID {
 	return slices.DeleteFunc(c.UnresponsiveMembers(), func(id model.HostID) bool { return c.Hosts[id].Unresponsive })
 }
 
