@@ -46,6 +46,9 @@ func (of Origins) Kubeadm() bool { return of[APIServer].Pod() }
 // AdoptedKubeadm reports whether the cluster's kubeadm configuration was adopted: quorate edits it, and never generates it.
 func (of Origins) AdoptedKubeadm() bool { return of[APIServer] == FoundPods }
 
+// EtcdBesidePods reports whether etcd is an adopted unit beside kubeadm's static pods, as installers set it up.
+func (of Origins) EtcdBesidePods() bool { return of.Cloned(Etcd) && of.Kubeadm() }
+
 // EtcdUnmanaged reports whether quorate only queries etcd: it neither starts members nor adds or removes any.
 func (of Origins) EtcdUnmanaged() bool { return of[Etcd] == Elsewhere }
 

@@ -33,10 +33,21 @@ type Addon struct {
 	early  error           // why it must wait for its turn
 }
 
-// addonStep returns the step that brings an add-on to its desired state, through the API server of a host.
+// addonStep returns the step that brings an add-on to its desired state, through the API server of a host. kubeadm's add-ons in an
+// adopted cluster are edited rather than rendered, and only their workloads wait for their turn in an upgrade.
 func addonStep(have, want model.Cluster, at on, name string) plan.Step {
-	digest := want.Addons[name].Or(model.Installed{}).Digest
-	return clusterOriginOf(want.Origins).addon(Addon{at, name, digest, whyAddon(have.Addons[name], digest), want.Published, nil}, have, want)
+	digest, adopted := want.Addons[name].Or(model.Installed{}).Digest, want.Origins.AdoptedKubeadm()
+	s := Addon{at, name, digest, whyAddon(have.Addons[name], digest), want.Published, nil}
+	if !adopted || name == goal.ProxyAddon || name == goal.DNSAddon {
+		s.early = addonInTurn(have, want, at, name)
+	}
+	if !adopted || !slices.Contains(byKubeadm, name) {
+		return s
+	}
+	if !model.Same(have.Addons[name], want.Addons[name]) {
+		s.names = model.Published{} // publish the endpoint only once the certificates include it
+	}
+	return EditAddon{s}
 }
 
 // whyAddon returns the reason for applying an add-on, or "" if it is new.

@@ -102,10 +102,8 @@ func (s PointKubelet) Do(ctx context.Context, e Env) error {
 	return err
 }
 
-// pointKubelet proposes PointKubelet for a running kubelet whose kubeconfig quorate does not render.
 func pointKubelet(have *model.Host, at on, c model.Cluster) []plan.Step {
-	if at.Want.Components[model.Kubelet].Disk.Is(service.AsFound) && have.Runs(model.Kubelet) &&
-		clusterOriginOf(c.Origins).repointsKubelet(have, at.Want) {
+	if precond.RepointsKubelet(c, have, at.Want) {
 		return []plan.Step{PointKubelet{at}}
 	}
 	return nil
@@ -206,7 +204,9 @@ func (s EditAddon) Do(ctx context.Context, e Env) error {
 		if server := s.names.KubeadmConfig.Or(""); server != "" {
 			doc.SetEndpoint(strings.TrimPrefix(server, "https://"))
 		}
-		e.etcdOrigin().listInKubeadm(e, doc)
+		if e.Goal.Layout.Origins.EtcdBesidePods() {
+			doc.SetEtcdEndpoints(e.Goal.EtcdEndpoints(doc.EtcdEndpoints(), e.leaving))
+		}
 		return nil
 	})
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
@@ -54,8 +55,8 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 			pod, err = pod.Set(flag, service.Each(svc.Made.Flags[flag])...)
 		}
 	}
-	if err == nil && v == model.APIServer {
-		pod, err = e.etcdOrigin().listInPod(e, s, pod)
+	if err == nil && v == model.APIServer && e.Goal.Layout.Origins.EtcdBesidePods() {
+		pod, err = pod.Set("etcd-servers", strings.Join(s.etcdServers(e, pod.Flags().List("etcd-servers")), ","))
 	}
 	if err == nil && v == model.APIServer {
 		pod, err = withEncryption(e, s.ID, pod)

@@ -120,5 +120,15 @@ func (o on) sweep(ctx context.Context, e Env, mode string, mustGo ...string) err
 
 // cleanScript returns a host's cleanup script.
 func cleanScript(at layout.Layout, of model.Origin) string {
-	return at.Script(etcdOriginOf(at.Origins).cleanup() + clusterOriginOf(at.Origins).cleanup(hostOriginOf(of)))
+	etcdUnit := "end_etcd_unit() { :; }\nkeep_etcd_unit() { :; }\n"
+	if at.Origins.EtcdBesidePods() {
+		etcdUnit = cleanEtcdText
+	}
+	switch {
+	case at.Origins.Cloned(model.Kubelet): // also on a cloned host, which is like its original
+		return at.Script(etcdUnit + cleanUnits())
+	case of.Found():
+		return at.Script(etcdUnit + cleanFound())
+	}
+	return at.Script(etcdUnit + cleanOwn())
 }

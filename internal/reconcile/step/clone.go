@@ -11,7 +11,6 @@ import (
 
 	backup "quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/client/etcd"
-	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
@@ -68,16 +67,8 @@ func (o on) pairWith(e Env, from clone.Host) clone.Pair {
 			members = append(members, m.Name)
 		}
 	}
-	return e.etcdOrigin().clonePair(clone.Pair{Members: members, From: from, To: cloneHost(e, o.ID),
-		Serves: e.Goal.Hosts[o.ID].Node.ControlPlane})
-}
-
-func (managedEtcd) clonePair(p clone.Pair) clone.Pair { return p }
-
-// clonePair also replaces the host's name in file names, because installers name a member's certificates after its host.
-func (etcdBesidePods) clonePair(p clone.Pair) clone.Pair {
-	p.InNames = true
-	return p
+	return clone.Pair{Members: members, From: from, To: cloneHost(e, o.ID), Serves: e.Goal.Hosts[o.ID].Node.ControlPlane,
+		InNames: e.Goal.Layout.Origins.EtcdBesidePods()} // installers name a member's certificates after its host
 }
 
 // original is a component that is to be cloned.
@@ -108,6 +99,11 @@ func (s Run) original(ctx context.Context, e Env, v model.Component) (o original
 // makeAlike clones a component from another host: its unit and all files that it references, with newly issued certificates. The unit is
 // written last, because that marks the component as installed.
 func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
+	if e.Goal.Layout.Origins.EtcdBesidePods() { // the host's other binaries are quorate's own, so no step has copied these
+		if _, err := s.copyBinaries(ctx, e, v); err != nil {
+			return err
+		}
+	}
 	if e.Shared == nil {
 		return errNoKeys
 	}
@@ -180,20 +176,13 @@ func (s Run) leadAlike(e Env, v model.Component, files []host.File) error {
 
 // needs returns the paths that a component needs on its host, besides its binary.
 func needs(e Env, v model.Component, u edit.Unit) []string {
-	return e.etcdOrigin().cloneNeeds(e.Goal.Layout, v, u)
-}
-
-// cloneNeeds omits the client certificate, which is issued with the host's others.
-func (etcdBesidePods) cloneNeeds(at layout.Layout, _ model.Component, u edit.Unit) []string {
-	out := backup.PathsIn(u)
-	for _, f := range u.Files() {
-		out = append(out, backup.NamedIn([]byte(f.Text))...) // such as those for etcdctl
+	at, out := e.Goal.Layout, backup.PathsIn(u)
+	if at.Origins.EtcdBesidePods() { // the client certificate is issued with the host's others
+		for _, f := range u.Files() {
+			out = append(out, backup.NamedIn([]byte(f.Text))...) // such as those for etcdctl
+		}
+		return append(out, at.PKI.EtcdCA.Key)
 	}
-	return append(out, at.PKI.EtcdCA.Key)
-}
-
-func (managedEtcd) cloneNeeds(at layout.Layout, v model.Component, u edit.Unit) []string {
-	out := backup.PathsIn(u)
 	switch v {
 	case model.Etcd, model.APIServer: // the host uses these to query them
 		out = append(out, at.PKI.EtcdClient.Cert, at.PKI.EtcdClient.Key, at.PKI.APIClient.Cert, at.PKI.APIClient.Key)

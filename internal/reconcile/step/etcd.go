@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/etcd/drain"
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -23,7 +24,7 @@ var etcdMember = traits{
 	seconds: 10,
 	vital:   true,
 	stays:   true,
-	ready:   func(s Run, c model.Cluster, h model.Host) error { return etcdOriginOf(c.Origins).canStart(s, c, h) },
+	ready:   Run.etcdReady,
 	fits:    func(have, _ *model.Host) bool { return have.Etcd.Healthy.Is(true) },
 	wrong:   func(*model.Host) string { return "running, but not serving (no restart)" },
 	runs: func(h, _ *model.Host) {
@@ -43,9 +44,19 @@ func (s Run) Outdate(c *model.Cluster) {
 	}
 }
 
-// canStart lets a member start with its own data, as a listed learner, during the bootstrap, or as an initial member that has never
+func (s Run) etcdReady(c model.Cluster, h model.Host) error {
+	if why := feature.StartMember.Refusal(c.Origins); why != "" {
+		return plan.CauseError{Host: s.ID, What: why}
+	}
+	if err := s.canStartMember(c, h); err != nil || !c.Origins.Cloned(model.Etcd) {
+		return err
+	}
+	return s.listsMembers(c, h)
+}
+
+// canStartMember lets a member start with its own data, as a listed learner, during the bootstrap, or as an initial member that has never
 // started. In an existing cluster, a voter without data never starts, because it has lost the record of its votes.
-func (managedEtcd) canStart(s Run, c model.Cluster, h model.Host) error {
+func (s Run) canStartMember(c model.Cluster, h model.Host) error {
 	data, known := h.Etcd.Data.Get()
 	if !known {
 		return fmt.Errorf("could not determine whether it has etcd data: %s", h.Etcd.Data.Why())

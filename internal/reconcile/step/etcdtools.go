@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
@@ -17,12 +18,27 @@ import (
 
 // EtcdTools provides a host with the binaries that read the data of a stopped member. of is who set up the host.
 func EtcdTools(ctx context.Context, e Env, of model.Origin) error {
-	return e.etcdOrigin().tools(ctx, e, hostOriginOf(of))
+	var err error
+	switch {
+	case e.Goal.Layout.Origins.Cloned(model.Etcd):
+		err = linkUnitTools(ctx, e)
+	case of.Found(): // it may have them only in an image
+		err = linkEtcdTools(ctx, e)
+	default:
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return checkEtcdutl(ctx, e.Host, e.Goal.Layout)
 }
 
 // CanSave returns an error if a host lacks the binaries that save a snapshot.
 func CanSave(ctx context.Context, h host.Host, at layout.Layout) error {
-	return etcdOriginOf(at.Origins).canSave(ctx, h, at)
+	if !at.Origins.Cloned(model.Etcd) { // only an adopted unit may have been installed without etcdctl
+		return nil
+	}
+	return etcd.CanSave(ctx, h, at)
 }
 
 // etcdutlScript prints nothing if the host's etcdutl has the flags that recover.sh needs, or if there is none. Otherwise it prints the

@@ -10,10 +10,12 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -134,7 +136,10 @@ func (s Certs) Need(c model.Cluster) error {
 	if _, ok := precond.Anyone(c, precond.HoldsKeys); !ok {
 		return errors.New("no reachable control plane node holds the cluster's keys")
 	}
-	return clusterOriginOf(c.Origins).canIssue(c)
+	if c.Origins.AdoptedKubeadm() && c.Addons[addon.AddonKubeadm].Not(model.Installed{Digest: service.AsFound, Valid: true}) {
+		return errors.New("the names from the file are not in the kubeadm configuration yet")
+	}
+	return nil
 }
 
 // Effect implements plan.Step. A running API server reloads its certificate by itself.
@@ -193,8 +198,8 @@ func (s CopyKeys) Do(ctx context.Context, e Env) error {
 		return errNoKeys
 	}
 	var carried []host.File
-	if h.Node.ControlPlane && e.Have.Hosts[s.ID].Components[model.APIServer].Disk.Is("") {
-		if carried, err = hostOriginOf(h.Origin).promote(ctx, e, s.on, h); err != nil {
+	if h.Origin.Found() && h.Node.ControlPlane && e.Have.Hosts[s.ID].Components[model.APIServer].Disk.Is("") { // a promoted worker
+		if carried, err = s.volumes(ctx, e, h); err != nil {
 			return err
 		}
 	}

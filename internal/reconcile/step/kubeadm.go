@@ -57,7 +57,7 @@ func (o on) phases(ctx context.Context, e Env, phases ...[]string) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	own, err := e.origin().kubeadmConfig(ctx, e)
+	own, err := kubeadmConfig(ctx, e)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +129,7 @@ func (s Run) makePods(ctx context.Context, e Env, h *goal.Host, services []*serv
 		if m == nil || model.Same(e.Have.Hosts[s.ID].Components[v].Disk, s.Want.Components[v].Disk) {
 			continue
 		}
-		if enough, err := e.origin().amend(ctx, e, s, h, v); err != nil {
+		if enough, err := s.amend(ctx, e, h, v); err != nil {
 			return err
 		} else if enough {
 			continue
@@ -173,8 +173,11 @@ func needsEdit(svc *service.Service) bool {
 }
 
 // amend prepares the user's additions to a pod, and edits its manifest if only its flags and image differ.
-func (created) amend(ctx context.Context, e Env, s Run, h *goal.Host, v model.Component) (enough bool, err error) {
+func (s Run) amend(ctx context.Context, e Env, h *goal.Host, v model.Component) (enough bool, err error) {
 	have, svc := e.Have.At(s.ID), h.Services[v]
+	if e.Goal.Layout.Origins.AdoptedKubeadm() {
+		return s.amendFound(ctx, e, h, v, svc)
+	}
 	if have.Components[v].Disk.Is("") && !have.Move.Begun && len(svc.Files)+len(svc.Made.Sources) == 0 {
 		return false, nil
 	}
@@ -250,3 +253,18 @@ func (s Run) edit(ctx context.Context, e Env, svc *service.Service) (bool, error
 
 // program returns the command that runs a binary on the step's host.
 func program(e Env, name string) string { return e.Goal.Binary(model.HostID(e.Host.Name()), name) }
+
+// kubeadmConfig returns the configuration of an adopted cluster, which is the input of kubeadm's phases; nil if quorate generates that.
+func kubeadmConfig(ctx context.Context, e Env) ([]byte, error) {
+	if !e.Goal.Layout.Origins.AdoptedKubeadm() {
+		return nil, nil
+	}
+	c, err := e.API(ctx)
+	if err != nil {
+		if text, err := restoredKubeadm(ctx, e); err == nil {
+			return text, nil
+		}
+		return nil, fmt.Errorf("read the kubeadm configuration from the cluster: %w", err)
+	}
+	return c.KubeadmConfiguration(ctx)
+}

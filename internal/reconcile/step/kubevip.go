@@ -24,8 +24,8 @@ func kubeVIP(have *model.Host, at on, c model.Cluster) []plan.Step {
 	if c.KubeVIP.Address == "" || !at.Want.Roles.Has(model.ControlPlane) || !have.Up() || pod.Running && !pod.Stale {
 		return nil
 	}
-	if !pod.Installed {
-		return hostOriginOf(have.Origin).installKubeVIP(RunKubeVIP{at, c.KubeVIP, pod})
+	if !pod.Installed && have.Origin.Found() { // it is not added to an adopted node
+		return nil
 	}
 	return []plan.Step{RunKubeVIP{at, c.KubeVIP, pod}}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -57,14 +58,14 @@ func (s Stop) Need(c model.Cluster) error {
 	return s.Unused(c)
 }
 
-// onlyServer refuses to stop the only API server that an adopted node is configured to use.
+// onlyServer refuses to stop the only API server that an adopted node is configured to use, because no step points it to another.
 func (s Stop) onlyServer(c model.Cluster) error {
 	by := model.Route{Kind: model.FixedServer, Backends: model.SetOf(s.ID)}
 	for _, id := range c.IDs() {
-		if h := c.Hosts[id]; id != s.ID && precond.Stays(h) && h.Up() && h.Via.Is(by) {
-			if err := hostOriginOf(h.Origin).canLose(id, s.ID); err != nil {
-				return err
-			}
+		if h := c.Hosts[id]; id != s.ID && precond.Stays(h) && h.Up() && h.Via.Is(by) && h.Origin.Found() {
+			return precond.Operator(fmt.Sprintf("%s reaches the API only through the address of %s. Point it elsewhere first: "+
+				"if the cluster has no endpoint, add one (controlPlaneEndpoint and loadBalancer in the file); if that address is the endpoint, "+
+				"move it to another machine", id, s.ID))
 		}
 	}
 	return nil
@@ -98,7 +99,10 @@ func (s Clean) About() plan.About {
 	if s.Keep {
 		why = "removed from the file or its role; moves its files, including keys, to "
 	}
-	why += layout.Quorate().Kept + hostOriginOf(s.origin).leftInPlace()
+	why += layout.Quorate().Kept
+	if s.origin.Found() {
+		why += "; its runtime, packages and pod network are left in place and listed"
+	}
 	return plan.About{Kind: "clean", Host: s.ID, Title: "clean up", Why: why, Irreversible: true}
 }
 
@@ -107,9 +111,9 @@ func (s Clean) Need(c model.Cluster) error {
 		return err
 	}
 	h := c.Hosts[s.ID]
-	switch refused := hostOriginOf(s.origin).canChangeRole(); {
-	case s.Want.Roles != 0 && refused != nil:
-		return refused
+	switch refusal := feature.ChangeRole.HostRefusal(s.origin); {
+	case s.Want.Roles != 0 && refusal != "": // a cleanup leaves too much for the host to rejoin as a new one
+		return precond.Operator(refusal)
 	case !h.Etcd.Member.Is(model.NoMember):
 		return errors.New("it is still an etcd member")
 	case h.Runs(model.APIServer):

@@ -103,7 +103,7 @@ func withFlags(config []byte, v model.Component, flags map[string][]string, etcd
 // likeSibling returns an adopted cluster's configuration with a sibling's flags, or nil in other clusters. The sibling's other edits
 // become a patch, which is written to the host and added to of.
 func (o on) likeSibling(ctx context.Context, e Env, h *goal.Host, v model.Component, of *component.Inputs) ([]byte, error) {
-	config, err := e.origin().kubeadmConfig(ctx, e)
+	config, err := kubeadmConfig(ctx, e)
 	if err != nil || config == nil {
 		return nil, err
 	}

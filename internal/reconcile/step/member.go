@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/etcd/drain"
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
@@ -108,10 +109,12 @@ func (s RemoveMember) Need(c model.Cluster) error {
 	if c.Conflict != "" {
 		return precond.Operator(c.Conflict)
 	}
-	return etcdOriginOf(c.Origins).canRemove(s, c)
-}
-
-func (managedEtcd) canRemove(s RemoveMember, c model.Cluster) error {
+	if why := feature.RemoveMember.Refusal(c.Origins); why != "" {
+		if c.At(s.ID).Runs(model.APIServer) { // the rest of the plan would remove only half of the host
+			return precond.Operator(why)
+		}
+		return plan.CauseError{Host: s.ID, What: why}
+	}
 	if !c.Quorum("") {
 		return precond.NoQuorum(c, ", so its membership cannot change")
 	}

@@ -130,12 +130,11 @@ func (s BeginMove) stop(ctx context.Context, e Env) error {
 			return nil
 		}
 		script := moveScript + `stop_gently "$1"`
-		if v == model.APIServer {
-			wait, err := e.origin().drainAPIServer(ctx, e, s.on)
-			if err != nil {
+		if v == model.APIServer && e.Goal.Layout.Origins.Adopted() { // it gives load balancers no notice
+			if err := s.gatePod(ctx, e); err != nil {
 				return err
 			}
-			script = wait + script
+			script = lingerScript + "\n" + script
 		}
 		_, err := shDetached(ctx, e, "stop "+v.String(), "move", service.Script(e.Goal.Layout, script), e.Goal.Layout.Unit(v))
 		return said(err)

@@ -69,7 +69,7 @@ func followMoves(have, want model.Cluster) (out []plan.Step) {
 		if h.StaleAddresses && !h.Move.Pending() {
 			out = append(out, FollowMove{at, h.SearchFailed})
 		}
-		if h.Move.Begun && !h.Move.NetworkRestarted && at.Want.Roles.Node() && clusterOriginOf(want.Origins).canMove(have, want, id) != nil {
+		if h.Move.Begun && !h.Move.NetworkRestarted && at.Want.Roles.Node() && canMove(have, want, id) != nil {
 			out = append(out, RestartNetwork{FinishMove{at, h.Move, settled(h, at.Want)}})
 		}
 	}
@@ -115,8 +115,8 @@ func (s BeginMove) Outdate(c *model.Cluster) {
 
 // canMove requires that all hosts can follow a server. A worker's address is only in hosts files, so its move does not wait for any that
 // cannot.
-func (adoptedCluster) canMove(have, want model.Cluster, id model.HostID) error {
-	if !isServer(want.At(id)) {
+func canMove(have, want model.Cluster, id model.HostID) error {
+	if !want.Origins.Adopted() || !isServer(want.At(id)) {
 		return nil
 	}
 	for _, other := range want.Order() {
@@ -130,8 +130,7 @@ func (adoptedCluster) canMove(have, want model.Cluster, id model.HostID) error {
 // adoptedFollow requires that no adopted configuration has a host's previous address. Without the record of the move, nothing would
 // tell whose address that was.
 func adoptedFollow(have, want model.Cluster, id model.HostID) error {
-	origin := clusterOriginOf(want.Origins)
-	if err := origin.canMove(have, want, id); err != nil {
+	if err := canMove(have, want, id); err != nil {
 		return err
 	}
 	for _, other := range want.Order() {
@@ -142,12 +141,12 @@ func adoptedFollow(have, want model.Cluster, id model.HostID) error {
 			return fmt.Errorf("%s still has a previous address in its files", other)
 		}
 	}
-	return origin.canFinishMove(have, want, id)
+	return canFinishMove(have, want, id)
 }
 
 // canFinishMove requires that the lists of servers have a server's new address.
-func (adoptedCluster) canFinishMove(have, want model.Cluster, id model.HostID) error {
-	if !isServer(want.At(id)) {
+func canFinishMove(have, want model.Cluster, id model.HostID) error {
+	if !want.Origins.Adopted() || !isServer(want.At(id)) {
 		return nil
 	}
 	for _, other := range want.Order() {

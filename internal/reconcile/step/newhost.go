@@ -30,12 +30,15 @@ const (
 	carryBytes = 1 << 20
 )
 
-// volumes reads from a sibling the files that the control plane uses and the host lacks.
+// volumes checks a new host of an adopted cluster, and reads from a sibling the files that kubeadm's pods use and the host lacks.
 func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
-	if err := s.resolves(ctx, e); err != nil || !h.Node.ControlPlane {
+	if !e.Goal.Layout.Origins.Adopted() {
+		return nil, nil
+	}
+	if err := s.resolves(ctx, e); err != nil || !h.Node.ControlPlane || !e.Goal.Layout.Origins.Kubeadm() {
 		return nil, err
 	}
-	text, err := e.origin().kubeadmConfig(ctx, e)
+	text, err := kubeadmConfig(ctx, e)
 	if err != nil {
 		return nil, err
 	}

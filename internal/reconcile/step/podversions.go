@@ -123,11 +123,14 @@ func (s Run) restartWithPods(ctx context.Context, e Env) error {
 	for _, v := range slices.Backward(s.anew) {
 		names = append(names, at.Unit(v))
 	}
-	gated, err := e.origin().gateForKeys(ctx, e, s)
-	if err != nil {
-		return err
+	gated := e.Goal.Layout.Origins.AdoptedKubeadm() && s.Set[0] == model.Etcd &&
+		e.Have.At(s.ID).Components[model.Etcd].Running == model.OlderKeys()
+	if gated {
+		if err := s.gatePod(ctx, e); err != nil {
+			return err
+		}
 	}
-	_, err = shDetached(ctx, e, "stop the static pods", "static-pods", at.Script(anewScript), names...)
+	_, err := shDetached(ctx, e, "stop the static pods", "static-pods", at.Script(anewScript), names...)
 	if err == nil && (gated || s.Set[0] == model.APIServer) {
 		err = awaitGate(ctx, e)
 	}

@@ -26,7 +26,10 @@ type System struct {
 }
 
 func (s System) About() plan.About {
-	title, why := hostOriginOf(s.origin).system(s.wrong)
+	title, why := "apply system settings", cmp.Or(s.wrong, "kernel modules, sysctls, cluster host names")
+	if s.origin.Found() {
+		title, why = "add the cluster's host names to "+goal.HostsPath, ""
+	}
 	return plan.About{Kind: "system", Host: s.ID, Title: title, Why: why}
 }
 
@@ -126,7 +129,10 @@ func (s System) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	return hostOriginOf(h.Origin).settle(ctx, e, s, h)
+	if h.Origin.Found() {
+		return s.names(ctx, e, h)
+	}
+	return s.settings(ctx, e, h)
 }
 
 // enter writes the host's system files and the extra ones in more, and returns the previous content of its hosts file.
@@ -173,7 +179,13 @@ func (s Binaries) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	return e.origin().installBinaries(ctx, e, s, h)
+	switch of := e.Goal.Layout.Origins; {
+	case of.Cloned(model.Kubelet):
+		return s.alike(ctx, e, h)
+	case of.AdoptedKubeadm():
+		return s.withPlugins(ctx, e, h)
+	}
+	return s.install(ctx, e, h)
 }
 
 // install places the binaries in the host's store, and links to them.
@@ -223,7 +235,7 @@ func (s Images) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	if err := hostOriginOf(h.Origin).checkRuntime(ctx, e, h.Inputs); err != nil {
+	if err := checkRuntime(ctx, e, h); err != nil {
 		return err
 	}
 	if e.Goal.File.Spec.ImageRepository != "" {

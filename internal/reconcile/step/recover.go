@@ -26,12 +26,13 @@ var recoverScript string
 // for it.
 func recovering(ctx context.Context, e Env, unit, doing, verb string, args ...string) (string, error) {
 	text, args := recoverScript, append([]string{verb}, args...)
-	if verb == "stage" && e.Recovery.From == "" {
-		if pair, err := e.etcdOrigin().servingPair(ctx, e); err != nil {
+	if verb == "stage" && e.Recovery.From == "" && e.Goal.Layout.Origins.Cloned(model.Etcd) {
+		u, err := readUnit(ctx, e.Host, e.Goal.Layout.Service(model.Etcd), model.Etcd)
+		if err != nil {
 			return "", err
-		} else if pair != nil {
-			text, args = `SERVER_CERT=$1 SERVER_KEY=$2 PEER_CERT=$1 PEER_KEY=$2; shift 2`+"\n"+text, append(pair, args...)
 		}
+		pair := []string{u.Flags().One("cert-file"), u.Flags().One("key-file")} // for the temporary member
+		text, args = `SERVER_CERT=$1 SERVER_KEY=$2 PEER_CERT=$1 PEER_KEY=$2; shift 2`+"\n"+text, append(pair, args...)
 	}
 	script := host.Script{What: doing, Text: recoverVerbs(e.Goal.Layout, text), Args: args, Unit: unit}
 	if verb == "stage" || verb == "keep" {

@@ -11,7 +11,7 @@ import (
 // renamed applies the effects of the endpoint's name resolving to its desired target. An adopted kubelet keeps its open
 // connection until PointKubelet restarts it.
 func (s System) renamed(c model.Cluster, h *model.Host) {
-	if precond.Follows(h, s.Want) && !throughOthers(h.Via, s.Want.Via) && len(pointKubelet(h, s.on, c)) == 0 {
+	if precond.Follows(h, s.Want) && !throughOthers(h.Via, s.Want.Via) && !precond.RepointsKubelet(c, h, s.Want) {
 		h.Via = s.Want.Via
 	}
 	if s.Want.NameResolvesTo.Known() {

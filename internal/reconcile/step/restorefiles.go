@@ -19,7 +19,7 @@ import (
 func (o on) carried(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
 	r := e.Goal.Recovery
 	if r == nil || !slices.Contains(r.NewHosts, string(o.ID)) {
-		return e.origin().carry(ctx, e, o, h)
+		return o.volumes(ctx, e, h)
 	}
 	config := r.Kubeadm
 	if config == nil { // a resumed restore does not read the snapshot again

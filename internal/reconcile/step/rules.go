@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
@@ -78,7 +79,10 @@ func keys(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 	if c.LacksCAs(have) {
 		out = append(out, takeCAs(have, at, c))
 	}
-	exclusive := clusterOriginOf(c.Origins).renewal()
+	exclusive := ""
+	if c.Origins.Cloned(model.Kubelet) { // hand-written controllers and kubelets restart for new certificates
+		exclusive = "restart of the control plane"
+	}
 	if !model.Same(have.Certs, at.Want.Certs) {
 		out = append(out, Certs{at, have.Certs.Why(), exclusive})
 	} else if precond.ShowsOther(have) {
@@ -88,13 +92,9 @@ func keys(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 }
 
 func member(have *model.Host, at on, c model.Cluster) []plan.Step {
-	if !at.Want.Roles.Has(model.EtcdHost) || !c.Bootstrapped() {
+	if !at.Want.Roles.Has(model.EtcdHost) || c.Origins.EtcdUnmanaged() || !c.Bootstrapped() {
 		return nil
 	}
-	return etcdOriginOf(c.Origins).join(have, at)
-}
-
-func (managedEtcd) join(have *model.Host, at on) []plan.Step {
 	m, known := have.Etcd.Member.Get()
 	data, seen := have.Etcd.Data.Get()
 	switch {
@@ -219,7 +219,7 @@ func leave(have, want model.Cluster) (out []plan.Step) {
 		if wanted && !precond.Demoted(&h, &w) || h.Unlisted {
 			continue
 		}
-		if wanted && hostOriginOf(h.Origin).canChangeRole() != nil { // the step reports that
+		if wanted && feature.ChangeRole.HostRefusal(h.Origin) != "" { // the step reports that
 			out = append(out, Clean{hostOf(want, id), want.KeepKeys, h.Origin})
 			continue
 		}

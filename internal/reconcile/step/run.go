@@ -43,10 +43,13 @@ type Run struct {
 func (o on) running(c model.Cluster, have *model.Host, set []model.Component) Run {
 	s := Run{on: o, Set: set, verb: verbOf(have, o.Want, set), why: why(have, o.Want, set), rolls: rolls(have, o.Want, set),
 		moves: moves(have, o.Want, set), anew: podsAnew(have, o.Want, set), kubelet: have.Components[model.Kubelet].Running}
-	if slices.ContainsFunc(set, func(v model.Component) bool { return precond.BeginsUpgrade(c, have, o.Want, v) }) {
-		etcdOriginOf(c.Origins).saveFirst(&s)
+	beginsUpgrade := func(v model.Component) bool { return precond.BeginsUpgrade(c, have, o.Want, v) }
+	if slices.ContainsFunc(set, beginsUpgrade) && !c.Origins.EtcdUnmanaged() {
+		s.saves, s.why = true, s.why+"; an etcd snapshot is saved first"
 	}
-	clusterOriginOf(c.Origins).run(&s, have)
+	if v := set[0]; c.Origins.Cloned(v) && table[v].group == controllers && precond.Changes(have, o.Want, v) {
+		s.rolls = true // they have no stamp that would keep all from restarting at once
+	}
 	if o.EndsRollback(c, have, set[0]) {
 		s.why += "; rollback is not possible after this"
 	}
@@ -150,8 +153,8 @@ func (s Run) Need(c model.Cluster) error {
 		return err
 	}
 	h := c.Hosts[s.ID]
-	if err := clusterOriginOf(c.Origins).canStart(&h, s.Want); err != nil {
-		return err
+	if c.Origins.Adopted() && s.Want.Roles.Has(model.ControlPlane) && h.Keys.Is(model.NoKeys) && s.Want.Keys.Not(model.NoKeys) {
+		return errors.New("it does not have the cluster's keys yet")
 	}
 	if c.LacksCAs(&h) {
 		return errOldCAs

@@ -9,7 +9,6 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
-	"quorate.dev/quorate/internal/render/component"
 )
 
 //go:embed runtime.sh
@@ -19,8 +18,9 @@ var runtimeText string
 var crioImagesText string
 
 // checkRuntime never changes the runtime, so the operator must fix anything that is incompatible with the kubelet.
-func (ownHost) checkRuntime(ctx context.Context, e Env, of component.Inputs) error {
-	if !of.OwnRuntime {
+func checkRuntime(ctx context.Context, e Env, h *goal.Host) error {
+	of := h.Inputs
+	if !of.OwnRuntime || h.Origin.Found() { // an adopted kubelet already works with it
 		return nil
 	}
 	bridged := ""

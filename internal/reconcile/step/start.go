@@ -46,12 +46,12 @@ func (s Run) Do(ctx context.Context, e Env) error {
 			if err := s.updateProxy(ctx, e); err != nil {
 				return err
 			}
-		default:
-			if done, err := e.origin().reread(ctx, e, s, v); err != nil {
+		case e.Goal.Layout.Origins.AdoptedKubeadm() && s.onlyRereads(e, v):
+			if err := s.restartFoundPod(ctx, e, v); err != nil {
 				return err
-			} else if !done {
-				rendered.Set = append(rendered.Set, v)
 			}
+		default:
+			rendered.Set = append(rendered.Set, v)
 		}
 	}
 	if err := units.editUnits(ctx, e); err != nil || len(rendered.Set) == 0 {

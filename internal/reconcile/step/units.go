@@ -22,9 +22,6 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 	for _, v := range s.Set {
 		joins := have.Components[v].Disk.Is("")
 		if joins {
-			if err := e.etcdOrigin().beforeClone(ctx, e, s, v); err != nil {
-				return err
-			}
 			if err := s.makeAlike(ctx, e, v); err != nil {
 				return err
 			}

@@ -26,7 +26,7 @@ type Uploaded struct {
 
 // UploadCerts has kubeadm store the cluster's shared keys in the cluster, encrypted, for two hours.
 func UploadCerts(ctx context.Context, e Env) (up Uploaded, err error) {
-	own, err := e.origin().kubeadmConfig(ctx, e)
+	own, err := kubeadmConfig(ctx, e)
 	if err != nil {
 		return up, err
 	}

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -24,7 +25,9 @@ import (
 // Behind returns a simulated cluster as it would be observed against a goal with different versions.
 func Behind(have, want model.Cluster) model.Cluster {
 	have = have.Clone()
-	clusterOriginOf(have.Origins).behind(&have)
+	if have.Origins.AdoptedKubeadm() {
+		have.Addons[addon.AddonKubeadm] = model.Valid("lacks the versions")
+	}
 	for id, w := range want.Hosts {
 		have.Edit(id, func(h *model.Host) {
 			for v := range model.NumComponents {
@@ -59,14 +62,14 @@ func (o on) inTurn(c model.Cluster, h *model.Host, v model.Component) error {
 		if precond.Changes(h, o.Want, v) && precond.Changes(h, o.Want, model.APIServer) && !precond.RollsBack(h, o.Want, v) {
 			return errors.New("the API server that it uses must get the new version first")
 		}
-		if precond.Changes(h, o.Want, v) {
-			return clusterOriginOf(c.Origins).canChangeController(o, c, h, v)
+		if precond.Changes(h, o.Want, v) && c.Origins.Cloned(v) { // a hand-written one may use any API server
+			return o.NoneTooOld(c, h, o.Want.Components[v].Version, false)
 		}
 	case model.Kubelet, model.KubeProxy:
 		if err := o.NoneTooOld(c, h, o.Want.Components[v].Version, false); err != nil {
 			return err
 		}
-		if precond.Changes(h, o.Want, v) && len(pointKubelet(h, o, c)) > 0 {
+		if precond.Changes(h, o.Want, v) && precond.RepointsKubelet(c, h, o.Want) {
 			return errors.New("it must be pointed to the endpoint first")
 		}
 		if o.DrainsFirst(c, h) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
 )
 
 // PodsRun reports whether the pods on a node can become ready, and be reported as such. The kubelet on a control plane node needs its
@@ -100,4 +101,17 @@ func ContainerdRuns(h model.Host) error {
 // MayRun reports whether a component is or may be running, or is a static pod with a manifest, which the kubelet keeps restarting.
 func MayRun(h *model.Host, v model.Component) bool {
 	return !h.Components[v].Running.Is("") || h.Components[v].Pod
+}
+
+// RepointsKubelet reports whether a running kubelet, whose kubeconfig quorate does not render, is to use another server. That holds for one
+// that uses a server directly, an unmanaged load balancer or a former endpoint, and for that of a promoted worker.
+func RepointsKubelet(c model.Cluster, have, want *model.Host) bool {
+	if !c.Origins.Adopted() || !want.Components[model.Kubelet].Disk.Is(service.AsFound) || !have.Runs(model.Kubelet) {
+		return false
+	}
+	to, from := want.Via.Or(model.Route{}).Kind, have.Via.Or(model.Route{}).Kind
+	other := model.Differs(have.KubeletServer, want.KubeletServer)
+	moves := to == model.LocalBalancer || to == model.SharedAddress || to == model.FixedServer && other
+	promoted := c.Origins.AdoptedKubeadm() && to == model.OwnServer && from == model.FixedServer
+	return promoted || moves && (from == model.FixedServer || from == model.SharedBalancer || other)
 }

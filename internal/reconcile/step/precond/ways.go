@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/model"
 )
 
@@ -126,12 +127,11 @@ func BegunLeaving(c model.Cluster) bool {
 // until every reachable node can reach an API server through it. If one cannot, the whole plan is blocked.
 func (o Host) ExternalWorks(c model.Cluster) error {
 	h := c.Hosts[o.ID]
-	switch {
+	switch refusal := feature.SwitchToExternal.HostRefusal(h.Origin); {
 	case !o.LeavesOurs(&h):
 		return nil
-	case h.Origin.Found():
-		return Operator("it was set up outside quorate and its kubelet uses a quorate load balancer: switching it to an external load balancer " +
-			"is not supported; restore loadBalancer.kind")
+	case refusal != "":
+		return Operator(refusal)
 	case len(c.Serving()) == 0:
 		return NoAPI(c, " to test the endpoint's new route with")
 	case BegunLeaving(c):
