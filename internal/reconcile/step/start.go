@@ -1,7 +1,6 @@
 package step
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +30,13 @@ func (s Run) Do(ctx context.Context, e Env) error {
 			return err
 		}
 	}
-	if err := cmp.Or(s.refreshControllers(ctx, e), s.prepareProxy(ctx, e), s.releaseKubeVIP(ctx, e)); err != nil {
+	if err := s.refreshControllers(ctx, e); err != nil {
+		return err
+	}
+	if err := s.prepareProxy(ctx, e); err != nil {
+		return err
+	}
+	if err := s.releaseKubeVIP(ctx, e); err != nil {
 		return err
 	}
 	defer s.drainMember(ctx, e)()
@@ -106,7 +111,10 @@ func (s Run) render(ctx context.Context, e Env) error {
 	if err := service.MakeCopies(ctx, e.Host, lists.Without(services, reload)); err != nil {
 		return err
 	}
-	if err := cmp.Or(s.holdKubelet(ctx, e), s.hastenKubelet(ctx, e)); err != nil {
+	if err := s.holdKubelet(ctx, e); err != nil {
+		return err
+	}
+	if err := s.hastenKubelet(ctx, e); err != nil {
 		return err
 	}
 	if err := s.makePods(ctx, e, h, services); err != nil {
@@ -115,7 +123,10 @@ func (s Run) render(ctx context.Context, e Env) error {
 	if err := s.setOverridesAside(ctx, e, services); err != nil {
 		return err
 	}
-	if err := cmp.Or(s.shareAddresses(ctx, e, have), s.dropTunnel(ctx, e, &have)); err != nil {
+	if err := s.shareAddresses(ctx, e, have); err != nil {
+		return err
+	}
+	if err := s.dropTunnel(ctx, e, &have); err != nil {
 		return err
 	}
 	return s.start(ctx, e, s.jobs(&have, services))
