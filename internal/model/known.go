@@ -5,9 +5,10 @@ import "fmt"
 // Known is an observed value, or the reason why there is none. The zero value
 // is unknown; unknown is never "absent".
 type Known[T comparable] struct {
-	v     T
-	known bool
-	why   string
+	v        T
+	known    bool
+	changing bool
+	why      string
 }
 
 // Is returns a known value.
@@ -15,6 +16,12 @@ func Is[T comparable](v T) Known[T] { return Known[T]{v: v, known: true} }
 
 // Unknown returns an unknown value with a human-readable reason.
 func Unknown[T comparable](why string) Known[T] { return Known[T]{why: why} }
+
+// Changing returns a value that is unknown because a running step changes it.
+func Changing[T comparable](why string) Known[T] { return Known[T]{changing: true, why: why} }
+
+// IsChanging reports whether a running step changes the value.
+func (k Known[T]) IsChanging() bool { return k.changing }
 
 // Get returns the value and whether it is known.
 func (k Known[T]) Get() (T, bool) { return k.v, k.known }

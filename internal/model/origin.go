@@ -51,24 +51,3 @@ func (of Origins) EtcdBesidePods() bool { return of.Cloned(Etcd) && of.Kubeadm()
 
 // EtcdUnmanaged reports whether quorate only queries etcd: it neither starts members nor adds or removes any.
 func (of Origins) EtcdUnmanaged() bool { return of[Etcd] == Elsewhere }
-
-// ForCluster returns the value for the origin of a cluster's nodes.
-func ForCluster[T any](of Origins, ownUnits, ownPods, foundPods, foundUnits T) T {
-	return [...]T{OwnUnits: ownUnits, OwnPods: ownPods, FoundPods: foundPods, FoundUnits: foundUnits}[of[Kubelet]]
-}
-
-// ForEtcd returns the value for the origin of a cluster's etcd: one that quorate or kubeadm sets up, an adopted unit among other units or
-// beside kubeadm's static pods, or an unmanaged one.
-func ForEtcd[T any](of Origins, managed, amongUnits, besidePods, unmanaged T) T {
-	unit := amongUnits
-	if of.Kubeadm() {
-		unit = besidePods
-	}
-	return [...]T{OwnUnits: managed, OwnPods: managed, FoundPods: managed, FoundUnits: unit, Elsewhere: unmanaged}[of[Etcd]]
-}
-
-// ForHost returns the value for the origin of a host: one that quorate sets up, an adopted one, or one that only runs a member of an
-// unmanaged etcd.
-func ForHost[T any](o Origin, own, adopted, unmanaged T) T {
-	return [...]T{OwnUnits: own, OwnPods: own, FoundPods: adopted, FoundUnits: adopted, Elsewhere: unmanaged}[o]
-}

@@ -66,7 +66,7 @@ func whyAddon(have model.Known[model.Installed], digest string) string {
 }
 
 func (s Addon) About() plan.About {
-	return plan.About{Kind: "addon-" + s.Name, Host: s.ID, Title: "apply " + s.Name, Why: s.why}
+	return plan.About{Kind: "addon-" + s.Name, Host: s.ID, Title: "apply " + s.Name, Why: s.why, ChangesObjects: true}
 }
 
 func (s Addon) Need(c model.Cluster) error {
@@ -158,7 +158,7 @@ type RemoveAddon struct {
 }
 
 func (s RemoveAddon) About() plan.About {
-	return plan.About{Kind: "remove-addon-" + s.Name, Host: s.ID, Title: "remove " + s.Name, Why: "disabled in the file"}
+	return plan.About{Kind: "remove-addon-" + s.Name, Host: s.ID, Title: "remove " + s.Name, Why: "disabled in the file", ChangesObjects: true}
 }
 
 func (s RemoveAddon) Need(c model.Cluster) error { return s.Through(c) }

@@ -32,7 +32,7 @@ type Draining struct {
 var ErrHeld = errors.New("blocked")
 
 func (s Drain) About() plan.About {
-	about := plan.About{Kind: "drain", Host: s.ID, Title: "drain", Why: whyLeaving, Limit: plan.DrainLimit}
+	about := plan.About{Kind: "drain", Host: s.ID, Title: "drain", Why: whyLeaving, Limit: plan.DrainLimit, ChangesObjects: true}
 	if s.upgrades {
 		about.Why = "its kubelet changes minor version"
 	}

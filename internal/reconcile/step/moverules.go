@@ -100,7 +100,7 @@ func notItsTurn(have, want model.Cluster) error {
 // beingChanged reports whether a step is writing the files of a host's services. All hosts reload theirs at the start of a move. Requests
 // are slow meanwhile, and would not finish in the time that a stopping API server has.
 func beingChanged(h model.Host) bool {
-	return slices.ContainsFunc(h.Components[:], func(u model.ComponentState) bool { return u.Disk == beingWritten })
+	return slices.ContainsFunc(h.Components[:], func(u model.ComponentState) bool { return u.Disk.IsChanging() })
 }
 
 // clientsMoved requires that the cluster's objects and the adopted hosts have left a host's previous address. Without the record of the

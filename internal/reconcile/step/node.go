@@ -21,7 +21,7 @@ type ConfigureNode struct {
 }
 
 func (s ConfigureNode) About() plan.About {
-	about := plan.About{Kind: "settle", Host: s.ID, Title: "configure the node", Why: "pod CIDR, labels, Ready"}
+	about := plan.About{Kind: "settle", Host: s.ID, Title: "configure the node", Why: "pod CIDR, labels, Ready", ChangesObjects: true}
 	if !s.Want.Node.Ready.Known() { // it depends on a network plugin, which comes later
 		about.Why = "pod CIDR, labels"
 	}
@@ -80,7 +80,7 @@ func (s DeleteNode) About() plan.About {
 	if !s.drained {
 		why += "; it was not drained because its kubelet does not respond: its pods will start elsewhere"
 	}
-	return plan.About{Kind: "delete-node", Host: s.ID, Title: "delete the node", Why: why}
+	return plan.About{Kind: "delete-node", Host: s.ID, Title: "delete the node", Why: why, ChangesObjects: true}
 }
 
 func (s DeleteNode) Need(c model.Cluster) error {

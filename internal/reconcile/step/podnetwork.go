@@ -14,7 +14,7 @@ var podNetwork = traits{group: foundation, uncertified: true, reloads: true, rea
 // podNetworkReady holds back the pod network after a restore onto new hosts, until the restored Nodes show which pod CIDRs are free.
 // It also keeps it out of a second step on a host that moves, because dropTunnel would make the first one's reload fail.
 func (Run) podNetworkReady(c model.Cluster, h model.Host) error {
-	if h.Move.Active() && h.Components[model.PodNetwork].Disk == beingWritten {
+	if h.Move.Active() && h.Components[model.PodNetwork].Disk.IsChanging() {
 		return errors.New("another step is changing its pod network")
 	}
 	if at, restoring := c.Restoring(); restoring && !c.Hosts[at].Etcd.Recovery.Pruned {

@@ -208,13 +208,12 @@ func recordRecovery(ctx context.Context, e Env) error {
 }
 
 // DropRecovery removes a recovery's record, once all reachable hosts have rejoined, or if it was abandoned before anything was replaced.
-type DropRecovery struct {
-	on
-	held error // why the record is still needed
-}
+type DropRecovery struct{ on }
+
+const dropRecoveryKind = "drop-recovery"
 
 func (s DropRecovery) About() plan.About {
-	return plan.About{Kind: "drop-recovery", Host: s.ID, Title: "remove the recovery record",
+	return plan.About{Kind: dropRecoveryKind, Host: s.ID, Title: "remove the recovery record",
 		Why: "the recovery is complete, or was abandoned before anything was replaced"}
 }
 
@@ -237,7 +236,15 @@ func (s DropRecovery) Need(c model.Cluster) error {
 	if len(c.Serving()) == 0 {
 		return precond.NoAPI(c, " yet")
 	}
-	return s.held
+	return nil
+}
+
+// hold keeps the record for a reason, unless the recovery was abandoned.
+func (s DropRecovery) hold(c model.Cluster, reason error) plan.Step {
+	if !c.Hosts[s.ID].Etcd.Recovery.IsBinding() {
+		return s
+	}
+	return plan.Hold(s, reason)
 }
 
 // Effect implements plan.Step. An abandoned recovery's fence is removed too, unless an earlier recovery may have created it.
@@ -277,7 +284,7 @@ func afterRecovery(have, want model.Cluster) (out []plan.Step) {
 			out = append(out, KeepReplaced{hostOf(want, id)})
 		}
 		if h.Etcd.Recovery.Chosen.ID != "" {
-			out = append(out, DropRecovery{hostOf(want, id), readdressed(have, want, h.Etcd.Recovery.Chosen)})
+			out = append(out, DropRecovery{hostOf(want, id)}.hold(have, readdressed(have, want, h.Etcd.Recovery.Chosen)))
 		}
 	}
 	return out

@@ -33,22 +33,18 @@ func afterRestore(rule plan.Rule) plan.Rule {
 			case Run:
 				starts := !have.At(s.ID).Runs(s.Set[0])
 				if g := table[s.Set[0]].group; g == controllers && starts || g == nodeAgents && !pruned && !precond.HasPods(s.Want) {
-					s.held = held
+					step = plan.Hold(s, held)
 				}
-				step = s
 			case DropRecovery:
-				s.held = cmp.Or(s.held, held, unfinished(have, at, steps))
-				step = s
+				step = s.hold(have, cmp.Or(held, unfinished(have, at, steps)))
 			case RestartProxy: // only the controllers can replace the pod
 				if held != nil {
 					continue
 				}
-			case ConfigureNode, Addon, EditAddon, RemoveAddon, Drain, DeleteNode, Forget:
-				if !pruned {
-					continue
-				}
 			}
-			out = append(out, step)
+			if pruned || !step.About().ChangesObjects {
+				out = append(out, step)
+			}
 		}
 		return out
 	}
@@ -59,10 +55,8 @@ func afterRestore(rule plan.Rule) plan.Rule {
 func unfinished(have model.Cluster, survivor model.HostID, steps []plan.Step) error {
 	for _, s := range steps {
 		id := s.About().Host
-		counts := have.Hosts[survivor].Etcd.Recovery.Chosen.NewHosts.Has(id)
+		counts := have.Hosts[survivor].Etcd.Recovery.Chosen.NewHosts.Has(id) && s.About().Kind != dropRecoveryKind
 		switch s.(type) {
-		case DropRecovery:
-			counts = false
 		case Run, ConfigureNode:
 			counts = counts || s.Need(have) == nil
 		}

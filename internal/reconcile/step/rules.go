@@ -19,7 +19,7 @@ func Rules() []plan.Rule {
 		hosts(prepare), createCAs, hosts(keys), unfence, learn,
 		hosts(member),
 		hosts(keyring), hosts(stopLockedOut), hosts(reachEndpoint), hosts(wake),
-		leaderLast(inBatches(uploadedFirst(hosts(run)))), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, publishCAs,
+		leaderLast(inBatches(runComponents)), makeRoom, hosts(pointAdmin), hosts(pointKubelet), addons, publishCAs,
 		restartProxies, hosts(retire), hosts(retireShared),
 		hosts(kubeVIP), hosts(configureNode), keeper, hosts(recorder), afterRecovery, leave, forget))))}
 }
@@ -118,9 +118,23 @@ func member(have *model.Host, at on, c model.Cluster) []plan.Step {
 	return nil
 }
 
-// run proposes steps for the images and services that are not as desired. The ready services of a group share one step. If none is ready,
+// runComponents proposes the steps for the components of all hosts. On those that are serving, kubeadm's configuration in the cluster is
+// updated before the manifests, because manual joins and upgrades start from that.
+func runComponents(have, want model.Cluster) []plan.Step {
+	var awaiting []model.HostID
+	config := have.Addons[addon.AddonKubeadm]
+	desired, wanted := want.Addons[addon.AddonKubeadm]
+	if wanted && config.Or(model.Installed{}).Digest != "" && !model.Same(config, desired) {
+		awaiting = have.Serving()
+	}
+	return hosts(func(h *model.Host, at on, c model.Cluster) []plan.Step {
+		return runOn(h, at, c, slices.Contains(awaiting, at.ID))
+	})(have, want)
+}
+
+// runOn proposes steps for the images and services that are not as desired. The ready services of a group share one step. If none is ready,
 // only the first is proposed, so that its precondition is reported.
-func run(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
+func runOn(have *model.Host, at on, c model.Cluster, awaitsKubeadm bool) (out []plan.Step) {
 	if !model.Same(have.Images, at.Want.Images) {
 		step := Images{on: at, present: have.Images.Or(model.Set[string]{})}
 		if !have.Images.Known() {
@@ -149,31 +163,12 @@ func run(have *model.Host, at on, c model.Cluster) (out []plan.Step) {
 			ready = append(ready, later...)
 		}
 		if len(ready) > 0 {
-			out = append(out, at.running(c, have, ready))
+			s := at.running(c, have, ready)
+			s.awaitsKubeadm = awaitsKubeadm
+			out = append(out, s)
 		}
 	}
 	return out
-}
-
-// uploadedFirst holds back changes to an existing kubeadm manifest on a serving host until kubeadm's configuration in the cluster is
-// updated, because manual joins and upgrades start from that.
-func uploadedFirst(rule plan.Rule) plan.Rule {
-	return func(have, want model.Cluster) []plan.Step {
-		steps := rule(have, want)
-		is, wanted := want.Addons[addon.AddonKubeadm]
-		if !wanted || have.Addons[addon.AddonKubeadm].Or(model.Installed{}).Digest == "" ||
-			model.Same(have.Addons[addon.AddonKubeadm], is) {
-			return steps
-		}
-		serving := have.Serving()
-		for i, s := range steps {
-			if r, is := s.(Run); is && slices.Contains(serving, r.ID) { // a host that is not serving does not wait
-				r.unsaid = true
-				steps[i] = r
-			}
-		}
-		return steps
-	}
 }
 
 func addons(have, want model.Cluster) (out []plan.Step) {

@@ -3,7 +3,6 @@ package step
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -25,12 +24,8 @@ type Run struct {
 	rolls bool
 	// moves means that the virtual IP fails over from this host. Such steps run one at a time.
 	moves bool
-	// unsaid means that kubeadm's configuration in the cluster is not up to date yet.
-	unsaid bool
-	// behind is the host whose kubelet must be running the new version first.
-	behind model.HostID
-	// held is why it must wait after a restore onto new hosts.
-	held error
+	// awaitsKubeadm means that existing manifests must not change yet, because kubeadm's configuration in the cluster is out of date.
+	awaitsKubeadm bool
 	// saves means that an etcd snapshot is saved first.
 	saves bool
 	// anew are the static pods that the step stops itself, while their kubelet is stopped.
@@ -170,7 +165,7 @@ func (s Run) Need(c model.Cluster) error {
 			return err
 		}
 		is, want := h.Components[v], s.Want.Components[v]
-		if s.unsaid && want.Pod && h.Runs(v) && is.Disk.Not("") && !model.Same(is.Disk, want.Disk) {
+		if s.awaitsKubeadm && want.Pod && h.Runs(v) && is.Disk.Not("") && !model.Same(is.Disk, want.Disk) {
 			return errors.New("the kubeadm configuration in the cluster has not been updated yet")
 		}
 		if s.Want.Components[v].Pod {
@@ -184,10 +179,7 @@ func (s Run) Need(c model.Cluster) error {
 			}
 		}
 	}
-	if s.behind != "" {
-		return fmt.Errorf("the kubelet on %s must get the new version first", s.behind)
-	}
-	return s.held
+	return nil
 }
 
 func (s Run) Effect(c *model.Cluster) {
@@ -216,9 +208,6 @@ func (s Run) Effect(c *model.Cluster) {
 	})
 }
 
-// beingWritten is the state of a component's files while a step changes them.
-var beingWritten = model.Unknown[string]("being written")
-
 func (s Run) Interim(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		if via := h.Via; throughOthers(via, s.Want.Via) {
@@ -226,7 +215,7 @@ func (s Run) Interim(c *model.Cluster) {
 		}
 		s.halt(h)
 		for _, v := range s.Set {
-			h.Components[v].Disk = beingWritten
+			h.Components[v].Disk = model.Changing[string]("being written")
 			same := model.Same(h.Components[v].Running, s.Want.Components[v].Running)
 			if !turns(h, s.Want, v) && (same || table[v].reloads && h.Runs(v)) {
 				continue // it keeps serving

@@ -189,8 +189,7 @@ func inBatches(rule plan.Rule) plan.Rule {
 			if r := steps[i].(Run); len(busy) < max(want.Batch, 1) {
 				busy = append(busy, r.ID)
 			} else {
-				r.behind = busy[0]
-				steps[i] = r
+				steps[i] = plan.Hold(r, fmt.Errorf("the kubelet on %s must get the new version first", busy[0]))
 			}
 		}
 		return steps
@@ -203,6 +202,9 @@ func leaderLast(rule plan.Rule) plan.Rule {
 		steps := rule(have, want)
 		for i, s := range steps {
 			r, runs := s.(Run)
+			if held, is := s.(plan.Held); is {
+				r, runs = held.Step.(Run)
+			}
 			_, moves := s.(BeginMove)
 			if (moves || runs && r.rolls && slices.Contains(r.Set, model.Etcd)) && s.About().Host == have.Leader {
 				return append(slices.Delete(steps, i, i+1), s)
