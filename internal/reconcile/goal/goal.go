@@ -27,6 +27,7 @@ type Host struct {
 	Built     Built // the artifacts for its architecture
 	Inputs    component.Inputs
 	Services  [model.NumComponents]*service.Service // nil for a component that does not run here
+	Methods   [model.NumComponents]Method
 	Certs     []pki.Cert
 	System    System
 	Binaries  map[string]artifact.File // keyed by the path of the symlink on the host

@@ -58,6 +58,9 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 		h.leaveEtcdUnmanaged()
 	}
 	origin.complete(g, h, seen)
+	for v := range model.NumComponents {
+		h.Methods[v] = g.method(h, v)
+	}
 	seen.Addresses.extend(h, seen.Certs)
 	if h.System.CloudInit = seen.CloudInit; seen.CloudInit {
 		h.System.Files = append(h.System.Files, keepNames(in, h.System.HostsBlock)...)

@@ -127,7 +127,7 @@ func (s Addon) Do(ctx context.Context, e Env) error {
 		if phases == nil {
 			return addon.Apply(ctx, c, e.Goal.Base, s.Name)
 		}
-		run := func(phases ...[]string) ([]byte, error) { return s.phases(ctx, e, phases...) }
+		run := func(phases ...[]string) ([]byte, error) { return addonPhases(ctx, e, phases...) }
 		if err := addon.RunPhases(ctx, c, e.Goal.Base, run, phases); err != nil {
 			return err
 		}

@@ -31,7 +31,7 @@ const forceNew = "force-new-cluster"
 
 // amendFound edits an adopted manifest to match the goal: the current one, or one that was moved aside to stop or restart its pod.
 // It returns false if there is neither, and kubeadm then writes one.
-func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Component, svc *service.Service) (bool, error) {
+func amendFound(ctx context.Context, e Env, r Request, h *goal.Host, v model.Component, svc *service.Service) (bool, error) {
 	aside := path.Join(e.Goal.Layout.Own.Stopped, path.Base(svc.Path()))
 	text, err := e.Host.ReadFile(ctx, svc.Path())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -56,34 +56,34 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 		}
 	}
 	if err == nil && v == model.APIServer && e.Goal.Layout.Origins.EtcdBesidePods() {
-		pod, err = pod.Set("etcd-servers", strings.Join(s.etcdServers(e, pod.Flags().List("etcd-servers")), ","))
+		pod, err = pod.Set("etcd-servers", strings.Join(etcdServers(e, r, pod.Flags().List("etcd-servers")), ","))
 	}
 	if err == nil && v == model.APIServer {
-		pod, err = withEncryption(e, s.ID, pod)
+		pod, err = withEncryption(e, e.ID(), pod)
 	}
 	if err == nil && v == model.Etcd && pod.Flags().Has(forceNew) { // left from a manual recovery; it would remove the other members
 		pod, err = pod.Set(forceNew)
 	}
-	if err == nil && v == model.Etcd && !e.Have.Hosts[s.ID].Etcd.Data.Is(true) {
-		pod, err = s.begins(ctx, e, h, pod)
+	if err == nil && v == model.Etcd && !e.Have.Hosts[e.ID()].Etcd.Data.Is(true) {
+		pod, err = setInitialCluster(ctx, e, h, pod)
 	}
 	if err != nil {
-		return false, fmt.Errorf("%s of %s: %w", svc.Path(), s.ID, err)
+		return false, fmt.Errorf("%s of %s: %w", svc.Path(), e.ID(), err)
 	}
-	have := e.Have.At(s.ID)
+	have := e.Have.At(e.ID())
 	if v == model.APIServer && have.Move.Begun && !have.Move.Gone && !have.Runs(v) {
-		if err := s.gatePod(ctx, e); err != nil {
+		if err := gatePod(ctx, e); err != nil {
 			return false, err
 		}
 	}
 	restarts := v == model.APIServer && have.Runs(v) && pod.Text() != string(text)
-	if err := s.writeManifest(ctx, e, host.File{Path: svc.Path(), Content: []byte(pod.Text()), Mode: 0o600}, restarts); err != nil {
+	if err := writeManifest(ctx, e, r, host.File{Path: svc.Path(), Content: []byte(pod.Text()), Mode: 0o600}, restarts); err != nil {
 		return false, err
 	}
 	// A kubelet that has not reached its API server since it started never releases a terminated static pod, and starts no other pod of
 	// that name. After the restart, it must have run for a second to count as up.
 	again := ""
-	if !e.Have.Hosts[s.ID].Ready.Is(true) && len(s.anew) == 0 {
+	if !e.Have.Hosts[e.ID()].Ready.Is(true) && len(r.Pods) == 0 {
 		again = e.Goal.Layout.Service(model.Kubelet)
 	}
 	_, err = sh(ctx, e, "restore the manifest", `rm -f "$1"; [ -z "$2" ] || { systemctl restart "$2"; sleep 1; }`, aside, again)
@@ -92,13 +92,13 @@ func (s Run) amendFound(ctx context.Context, e Env, h *goal.Host, v model.Compon
 
 // writeManifest writes an adopted static pod's manifest. If that restarts an API server, new connections go to the others meanwhile,
 // and the caller must call awaitGate.
-func (s Run) writeManifest(ctx context.Context, e Env, manifest host.File, restartsAPI bool) error {
+func writeManifest(ctx context.Context, e Env, r Request, manifest host.File, restartsAPI bool) error {
 	if restartsAPI {
-		if err := s.gatePod(ctx, e); err != nil {
+		if err := gatePod(ctx, e); err != nil {
 			return err
 		}
 	}
-	if err := write(ctx, e, []host.File{manifest}); err != nil || !restartsAPI || len(s.anew) > 0 {
+	if err := write(ctx, e, []host.File{manifest}); err != nil || !restartsAPI || len(r.Pods) > 0 {
 		return err // restartWithPods stops the server, and waits for the gate
 	}
 	_, err := sh(ctx, e, "wait for the old API server to exit", e.Goal.Layout.Script(lingerScript))
@@ -106,11 +106,11 @@ func (s Run) writeManifest(ctx context.Context, e Env, manifest host.File, resta
 }
 
 // gatePod sends new connections to the other API servers, if there are any, until the host's own has restarted.
-func (o on) gatePod(ctx context.Context, e Env) error {
-	if len(lists.Without(e.Have.Serving(), []model.HostID{o.ID})) == 0 {
+func gatePod(ctx context.Context, e Env) error {
+	if len(lists.Without(e.Have.Serving(), []model.HostID{e.ID()})) == 0 {
 		return nil
 	}
-	return o.gated(ctx, e, component.GatePod(e.Goal.Layout))
+	return gated(ctx, e, component.GatePod(e.Goal.Layout))
 }
 
 // awaitGate waits until a restarted API server gets connections again.
@@ -119,9 +119,9 @@ func awaitGate(ctx context.Context, e Env) error {
 	return err
 }
 
-// begins sets the initial cluster flags of a member without data.
-func (s Run) begins(ctx context.Context, e Env, h *goal.Host, pod edit.Pod) (edit.Pod, error) {
-	state, members, err := s.beginsWith(ctx, e, h)
+// setInitialCluster sets the initial cluster flags of a member without data.
+func setInitialCluster(ctx context.Context, e Env, h *goal.Host, pod edit.Pod) (edit.Pod, error) {
+	state, members, err := beginsWith(ctx, e, h)
 	if err != nil {
 		return pod, err
 	}
@@ -132,4 +132,49 @@ func (s Run) begins(ctx context.Context, e Env, h *goal.Host, pod edit.Pod) (edi
 		return pod, err
 	}
 	return pod.Set("initial-cluster-state", string(state))
+}
+
+// editPods edits the manifests of adopted static pods, and restarts them. One that only has to reread its keys keeps its manifest.
+func editPods(ctx context.Context, e Env, r Request) error {
+	rereading := lists.Where(r.Set, func(v model.Component) bool { return onlyRereads(e, r, v) })
+	for _, v := range rereading {
+		if err := restartFoundPod(ctx, e, r, v); err != nil {
+			return err
+		}
+	}
+	if r.Set = lists.Without(r.Set, rereading); len(r.Set) == 0 {
+		return nil
+	}
+	return InOrder(ctx, e, r, installFiles, holdKubelet, hastenKubelet, editManifests, setOverridesAside, restartGated, startJobs)
+}
+
+func editManifests(ctx context.Context, e Env, r Request) error {
+	h := e.Goal.Host(e.ID())
+	for _, v := range r.Outdated(e) {
+		if !h.Services[v].IsPod() {
+			continue
+		}
+		exists, err := amendFound(ctx, e, r, h, v, h.Services[v])
+		if err == nil && !exists {
+			err = generateManifest(ctx, e, r, v)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restartGated keeps new connections away from an API server that restarts because its etcd member has new keys.
+func restartGated(ctx context.Context, e Env, r Request) error {
+	if len(r.Pods) == 0 || r.Set[0] != model.Etcd || e.Have.At(e.ID()).Components[model.Etcd].Running != model.OlderKeys() {
+		return restartWithPods(ctx, e, r)
+	}
+	if err := gatePod(ctx, e); err != nil {
+		return err
+	}
+	if err := restartWithPods(ctx, e, r); err != nil {
+		return err
+	}
+	return awaitGate(ctx, e)
 }

@@ -48,7 +48,7 @@ spec:
 			}, "sh")
 			svc := service.MadeService("kube-apiserver", service.AdoptedPods{StaticPods: service.Pods(at)}, service.Made{Flags: c.flags}, nil)
 			e := Env{Host: h, Goal: &goal.Goal{Layout: at}, Keep: func(string, string) {}}
-			done, err := Run{on: onHost("cp1", nil)}.amendFound(t.Context(), e, nil, model.APIServer, &svc)
+			done, err := amendFound(t.Context(), e, Request{}, nil, model.APIServer, &svc)
 			got, _ := h.ReadFile(t.Context(), there)
 			if err != nil || done != (c.want != "") || string(got) != c.want {
 				t.Errorf("%v, done %t:\n%s", err, done, got)
@@ -77,12 +77,13 @@ func comesBackFrom(t *testing.T, aside string) {
 	have, want := model.New("t"), &model.Host{}
 	have.Edit("cp1", func(h *model.Host) { h.Components[model.APIServer].Disk = model.Is("") })
 	want.Components[model.APIServer].Disk = model.Is("as found")
-	s := Run{on: onHost("cp1", want), Set: []model.Component{model.APIServer}}
+	r := Request{Want: want, Set: []model.Component{model.APIServer}}
 	at.Origins = model.AllOf(model.FoundPods)
 	e := Env{Host: h, Have: have, Goal: &goal.Goal{Layout: at, File: &spec.Cluster{}}, Keep: func(string, string) {}}
 	adopted := &goal.Host{Origin: model.FoundPods}
 	adopted.Services[model.APIServer] = &svc
-	if err := s.makePods(t.Context(), e, adopted, []*service.Service{&svc}); err != nil {
+	e.Goal.Hosts = map[model.HostID]*goal.Host{"cp1": adopted}
+	if err := editManifests(t.Context(), e, r); err != nil {
 		t.Fatal(err)
 	}
 	if got, _ := h.ReadFile(t.Context(), at.Kubelet.Manifests+"/kube-apiserver.yaml"); string(got) != manifest {

@@ -85,7 +85,7 @@ func (s TakeCAs) Do(ctx context.Context, e Env) error {
 }
 
 func (s TakeCAs) put(ctx context.Context, e Env, keys pki.Shared) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}

@@ -87,21 +87,21 @@ func clean(ctx context.Context, h host.Host, at layout.Layout, cluster string, o
 }
 
 // Do implements Action. It stops the pods along with the services, or they would keep running while their replacements start.
-func (s Stop) Do(ctx context.Context, e Env) error { return s.sweep(ctx, e, "stop") }
+func (s Stop) Do(ctx context.Context, e Env) error { return cleanHost(ctx, e, "stop") }
 
 func (s Clean) Do(ctx context.Context, e Env) error {
 	if s.Keep {
-		return s.sweep(ctx, e, "clean")
+		return cleanHost(ctx, e, "clean")
 	}
 	mustGo, err := s.seenElsewhere(ctx, e)
 	if err != nil {
 		return err
 	}
-	return s.sweep(ctx, e, "clean", mustGo...)
+	return cleanHost(ctx, e, "clean", mustGo...)
 }
 
-func (o on) sweep(ctx context.Context, e Env, mode string, mustGo ...string) error {
-	swept, err := clean(ctx, e.Host, e.Goal.Layout, e.Goal.Want.Name, e.Have.Hosts[o.ID].Origin, mode, mustGo...)
+func cleanHost(ctx context.Context, e Env, mode string, mustGo ...string) error {
+	swept, err := clean(ctx, e.Host, e.Goal.Layout, e.Goal.Want.Name, e.Have.Hosts[e.ID()].Origin, mode, mustGo...)
 	switch {
 	case swept.Kept == "":
 	case len(mustGo) > 0:
@@ -110,10 +110,10 @@ func (o on) sweep(ctx context.Context, e Env, mode string, mustGo ...string) err
 		e.Keep(SweptFiles, swept.Kept)
 	}
 	for _, l := range swept.Gone {
-		e.Say("%s: destroyed %s", o.ID, l)
+		e.Say("%s: destroyed %s", e.ID(), l)
 	}
 	for _, l := range swept.Left {
-		e.Say("%s: left in place: %s", o.ID, l)
+		e.Say("%s: left in place: %s", e.ID(), l)
 	}
 	return err
 }

@@ -20,15 +20,15 @@ import (
 
 // example returns the host from which to clone an adopted unit for this new host. It has the same role, and is preferably adopted rather
 // than itself a clone.
-func (o on) example(e Env, v model.Component) (model.HostID, host.Host, error) {
+func example(e Env, v model.Component) (model.HostID, host.Host, error) {
 	var found, alike []model.HostID
-	for _, name := range e.Goal.File.Templates(string(o.ID)) {
+	for _, name := range e.Goal.File.Templates(string(e.ID())) {
 		if e.Goal.File.Runs(name, v) {
 			found = append(found, model.HostID(name))
 		}
 	}
 	for _, id := range e.Goal.IDs() {
-		if h := e.Goal.Hosts[id]; h.Services[v] != nil && h.Node.ControlPlane == e.Goal.Hosts[o.ID].Node.ControlPlane {
+		if h := e.Goal.Hosts[id]; h.Services[v] != nil && h.Node.ControlPlane == e.Goal.Hosts[e.ID()].Node.ControlPlane {
 			alike = append(alike, id)
 		}
 	}
@@ -37,19 +37,19 @@ func (o on) example(e Env, v model.Component) (model.HostID, host.Host, error) {
 		candidates = append(candidates, e.Have.Critical()...)
 	}
 	for _, id := range candidates {
-		h, arch := e.Have.Hosts[id], e.Goal.Host(o.ID).Arch
-		if id != o.ID && h.Up() && h.Runs(v) && cmp.Or(e.Goal.Host(id).Arch, arch) == arch && e.On(id) != nil {
+		h, arch := e.Have.Hosts[id], e.Goal.Host(e.ID()).Arch
+		if id != e.ID() && h.Up() && h.Runs(v) && cmp.Or(e.Goal.Host(id).Arch, arch) == arch && e.On(id) != nil {
 			return id, e.On(id), nil
 		}
 	}
-	if o.restoring(e) {
+	if beingRestored(e) {
 		return "", nil, fmt.Errorf("%w: the unit of %s is installed from the backup: run the same restore command again", ErrHeld, v)
 	}
 	return "", nil, fmt.Errorf("%s is cloned from another host that runs it, and none responds: bring one back, then apply again", v)
 }
 
-func (o on) pair(e Env, from model.HostID) clone.Pair {
-	return o.pairWith(e, cloneHost(e, from))
+func pairFrom(e Env, from model.HostID) clone.Pair {
+	return pairWith(e, cloneHost(e, from))
 }
 
 func cloneHost(e Env, id model.HostID) clone.Host {
@@ -60,14 +60,14 @@ func cloneHost(e Env, id model.HostID) clone.Host {
 	return clone.Host{Name: string(id), Address: n.Address, Second: n.SecondAddress}
 }
 
-func (o on) pairWith(e Env, from clone.Host) clone.Pair {
+func pairWith(e Env, from clone.Host) clone.Pair {
 	var members []string
 	for id, m := range e.Listed {
-		if id != o.ID {
+		if id != e.ID() {
 			members = append(members, m.Name)
 		}
 	}
-	return clone.Pair{Members: members, From: from, To: cloneHost(e, o.ID), Serves: e.Goal.Hosts[o.ID].Node.ControlPlane,
+	return clone.Pair{Members: members, From: from, To: cloneHost(e, e.ID()), Serves: e.Goal.Hosts[e.ID()].Node.ControlPlane,
 		InNames: e.Goal.Layout.Origins.EtcdBesidePods()} // installers name a member's certificates after its host
 }
 
@@ -80,15 +80,15 @@ type original struct {
 	dirs  map[string]host.File
 }
 
-func (s Run) original(ctx context.Context, e Env, v model.Component) (o original, err error) {
-	if s.fromBackup(e, v) {
-		return s.savedOriginal(e, v)
+func originalOf(ctx context.Context, e Env, v model.Component) (o original, err error) {
+	if fromBackup(e, v) {
+		return savedOriginal(e, v)
 	}
 	var id model.HostID
-	if id, o.host, err = s.example(e, v); err != nil {
+	if id, o.host, err = example(e, v); err != nil {
 		return o, err
 	}
-	o.pair = s.pair(e, id)
+	o.pair = pairFrom(e, id)
 	if o.unit, err = readUnit(ctx, o.host, e.Goal.Layout.Service(v), v); err != nil {
 		return o, err
 	}
@@ -98,16 +98,16 @@ func (s Run) original(ctx context.Context, e Env, v model.Component) (o original
 
 // makeAlike clones a component from another host: its unit and all files that it references, with newly issued certificates. The unit is
 // written last, because that marks the component as installed.
-func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
+func makeAlike(ctx context.Context, e Env, r Request, v model.Component) error {
 	if e.Goal.Layout.Origins.EtcdBesidePods() { // the host's other binaries are quorate's own, so no step has copied these
-		if _, err := s.copyBinaries(ctx, e, v); err != nil {
+		if _, err := copyBinaries(ctx, e, v); err != nil {
 			return err
 		}
 	}
 	if e.Shared == nil {
 		return errNoKeys
 	}
-	from, err := s.original(ctx, e, v)
+	from, err := originalOf(ctx, e, v)
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
 	for p, f := range have {
 		has[p] = f.Text
 	}
-	if err := s.network(ctx, e, pair, found, has); err != nil {
+	if err := assignPodCIDR(ctx, e, pair, found, has); err != nil {
 		return err
 	}
 	files, err := pair.Files(v, found, has, *e.Shared, time.Now())
@@ -131,10 +131,10 @@ func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
 	files = slices.DeleteFunc(files, func(f host.File) bool { // these belong to the distribution
 		return strings.HasPrefix(f.Path, "/usr/") && has[f.Path] != nil
 	})
-	if err := s.leadAlike(e, v, files); err != nil {
+	if err := leadAlike(e, r, v, files); err != nil {
 		return host.Errorf(pair.From.Name, "%w", err)
 	}
-	units, err := s.unitAlike(ctx, e, v, pair, u, has)
+	units, err := unitAlike(ctx, e, r, v, pair, u, has)
 	if err != nil {
 		return err
 	}
@@ -145,8 +145,8 @@ func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
 		return err
 	}
 	if v == model.Kubelet && from.host != nil {
-		err = s.sandbox(ctx, e, from.host)
-	} else if v == model.Etcd && s.firstMember(e) {
+		err = copySandboxImage(ctx, e, from.host)
+	} else if v == model.Etcd && firstMember(e) {
 		err = handOverData(ctx, e, u.Unit)
 	}
 	if err != nil {
@@ -160,13 +160,13 @@ func (s Run) makeAlike(ctx context.Context, e Env, v model.Component) error {
 }
 
 // leadAlike sets the desired API servers in the cloned nginx configuration.
-func (s Run) leadAlike(e Env, v model.Component, files []host.File) error {
+func leadAlike(e Env, r Request, v model.Component, files []host.File) error {
 	at := e.Goal.Layout.Nginx.Config
 	i := slices.IndexFunc(files, func(f host.File) bool { return f.Path == at })
 	if v != model.Nginx || i < 0 {
 		return nil
 	}
-	text, err := s.led(e, string(files[i].Content))
+	text, err := led(e, r, string(files[i].Content))
 	if err != nil {
 		return fmt.Errorf("%s: %w", at, err)
 	}
@@ -198,7 +198,7 @@ func needs(e Env, v model.Component, u edit.Unit) []string {
 
 // unitAlike returns the files of the cloned unit itself. It reuses an environment file that another unit has already brought, but
 // replaces one that an earlier etcd left behind.
-func (s Run) unitAlike(ctx context.Context, e Env, v model.Component, pair clone.Pair, u foundUnit,
+func unitAlike(ctx context.Context, e Env, r Request, v model.Component, pair clone.Pair, u foundUnit,
 	has map[string][]byte) ([]host.File, error) {
 	of := u.of
 	of.Env = slices.Clone(of.Env)
@@ -222,7 +222,7 @@ func (s Run) unitAlike(ctx context.Context, e Env, v model.Component, pair clone
 		to, err = to.Set("force-new-cluster")
 	}
 	if err == nil {
-		to, err = s.withLists(ctx, e, v, to)
+		to, err = withLists(ctx, e, r, v, to)
 	}
 	files := u.files(to, true)
 	for i := range files {

@@ -40,7 +40,7 @@ func (s Binaries) alike(ctx context.Context, e Env, h *goal.Host) error {
 			components = append(components, model.Component(v))
 		}
 	}
-	paths, err := s.copyBinaries(ctx, e, components...)
+	paths, err := copyBinaries(ctx, e, components...)
 	if err != nil {
 		return err
 	}
@@ -49,19 +49,19 @@ func (s Binaries) alike(ctx context.Context, e Env, h *goal.Host) error {
 
 // copyBinaries copies the binaries of adopted units from the hosts that run them, and returns their paths. Units from a
 // backup get quorate's own.
-func (o on) copyBinaries(ctx context.Context, e Env, components ...model.Component) ([]string, error) {
+func copyBinaries(ctx context.Context, e Env, components ...model.Component) ([]string, error) {
 	all := map[string]programFile{}
 	var paths []string
 	for _, v := range components {
-		if o.fromBackup(e, v) {
-			own, err := o.installSaved(ctx, e, v)
+		if fromBackup(e, v) {
+			own, err := installSaved(ctx, e, v)
 			if err != nil {
 				return nil, err
 			}
 			paths = append(paths, own...)
 			continue
 		}
-		_, other, err := o.example(e, v)
+		_, other, err := example(e, v)
 		if err != nil {
 			return nil, err
 		}

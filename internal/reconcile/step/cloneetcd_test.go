@@ -31,8 +31,8 @@ func TestClonedEtcdEnvironment(t *testing.T) {
 		h.Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
 			return hosttest.Framed(stdin, "output", c.otherUnitsRead+"\n")
 		}, "sh")
-		s, e := shrinking(h)
-		s.ID, e.Goal.Hosts["cp1"].Node.Address = "cp2", "10.0.0.11"
+		r, e := shrinking(h)
+		e.Goal.Hosts["cp1"].Node.Address = "10.0.0.11"
 		e.Goal.Hosts["cp2"] = &goal.Host{Node: topology.Node{Name: "cp2", Address: "10.0.0.12"}}
 		e.Listed = map[model.HostID]etcd.Member{"cp1": {Name: "etcd1"}, "cp2": {Name: "cp2"}, "cp3": {Name: c.member}}
 		u := foundUnit{program: "etcd", as: map[string]host.File{env: {Path: env}}, of: service.Written{
@@ -42,7 +42,7 @@ func TestClonedEtcdEnvironment(t *testing.T) {
 		if c.onHost != "" {
 			has[env] = []byte(c.onHost)
 		}
-		files, err := s.unitAlike(t.Context(), e, model.Etcd, s.pair(e, "cp1"), u, has)
+		files, err := unitAlike(t.Context(), e, r, model.Etcd, pairFrom(e, "cp1"), u, has)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}

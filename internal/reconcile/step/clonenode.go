@@ -11,9 +11,9 @@ import (
 	"quorate.dev/quorate/internal/render/clone"
 )
 
-// network gives a new host its own pod CIDR in a hand-written CNI configuration. The configuration of a pod network that runs as pods is
+// assignPodCIDR gives a new host its own pod CIDR in a hand-written CNI configuration. The configuration of a pod network that runs as pods is
 // not copied, because those pods write it.
-func (s Run) network(ctx context.Context, e Env, pair clone.Pair, found map[string]clone.File, has map[string][]byte) error {
+func assignPodCIDR(ctx context.Context, e Env, pair clone.Pair, found map[string]clone.File, has map[string][]byte) error {
 	at := e.Goal.Layout.CNI.Conf + "/"
 	for p, f := range found {
 		if !strings.HasPrefix(p, at) {
@@ -31,23 +31,23 @@ func (s Run) network(ctx context.Context, e Env, pair clone.Pair, found map[stri
 			found[p] = f
 			continue
 		}
-		taken, nth := e.shares(ctx, at, s.ID)
+		taken, nth := podCIDRs(ctx, e, at, e.ID())
 		for _, share := range shares {
 			own, err := pair.PodCIDR(share, e.Goal.File.Spec.Network.PodCIDR, taken, nth)
 			if err != nil {
-				return host.Errorf(pair.From.Name, "%s: %w; create the file for %s manually, then apply again", p, err, s.ID)
+				return host.Errorf(pair.From.Name, "%s: %w; create the file for %s manually, then apply again", p, err, e.ID())
 			}
 			f.Text = clone.WithPodCIDR(f.Text, share, own)
 			found[p] = f
-			e.Say("%s: its pod CIDR is %s; if your network needs routes to it on other hosts, you must add them", s.ID, own)
+			e.Say("%s: its pod CIDR is %s; if your network needs routes to it on other hosts, you must add them", e.ID(), own)
 		}
 	}
 	return nil
 }
 
-// shares returns the pod CIDRs that other hosts have, and how many new hosts get theirs before this one, since several may join at once.
+// podCIDRs returns the pod CIDRs that other hosts have, and how many new hosts get theirs before this one, since several may join at once.
 // That number is -1 if a host could not be queried.
-func (e Env) shares(ctx context.Context, folder string, of model.HostID) (taken []string, before int) {
+func podCIDRs(ctx context.Context, e Env, folder string, of model.HostID) (taken []string, before int) {
 	silent := false
 	for _, id := range e.Goal.IDs() {
 		h := e.Goal.Hosts[id]
@@ -108,9 +108,9 @@ done`, links...)
 	return err
 }
 
-// sandbox copies the pod sandbox image, for a host that may have no access to a registry. If the other host cannot provide it, the
+// copySandboxImage copies the pod sandbox image, for a host that may have no access to a registry. If the other host cannot provide it, the
 // runtime pulls it.
-func (s Run) sandbox(ctx context.Context, e Env, from host.Host) error {
+func copySandboxImage(ctx context.Context, e Env, from host.Host) error {
 	// ctr is in the same directory as the runtime's binary.
 	const find = `p=$(systemctl show -p MainPID --value "$1"); d=$(readlink "/proc/$p/exe") || exit 0; PATH=${d%/*}:$PATH
 image=$(sed -nE "s/^ *sandbox(_image)? *= *['\"]([^'\"]+)['\"].*/\2/p" "$2" | head -n 1)
@@ -123,9 +123,9 @@ image=$(sed -nE "s/^ *sandbox(_image)? *= *['\"]([^'\"]+)['\"].*/\2/p" "$2" | he
 		return nil
 	}
 	image, err := from.Run(ctx, host.Cmd{What: "export " + lacks, Args: []string{"sh", "-c", find + `ctr -n k8s.io images export --platform linux/` +
-		e.Goal.Host(s.ID).Arch + ` - "$image"`, "sh", args[0], args[1]}})
+		e.Goal.Host(e.ID()).Arch + ` - "$image"`, "sh", args[0], args[1]}})
 	if err != nil || len(image.Stdout) == 0 {
-		e.Say("%s: the image %s could not be copied from %s; no pod can start there until its runtime has pulled it", s.ID, lacks, from.Name())
+		e.Say("%s: the image %s could not be copied from %s; no pod can start there until its runtime has pulled it", e.ID(), lacks, from.Name())
 		return nil
 	}
 	_, err = e.Host.Run(ctx, host.Cmd{What: "import " + lacks, Args: []string{"sh", "-c", find + `ctr -n k8s.io images import - >/dev/null`, "sh",

@@ -46,7 +46,7 @@ func TestSharesOfSilentHosts(t *testing.T) {
 	for id := range e.Goal.Hosts {
 		e.Goal.Want.Put(id, model.Host{})
 	}
-	if _, nth := e.shares(t.Context(), "/etc/cni/net.d/", "w2"); nth != -1 {
+	if _, nth := podCIDRs(t.Context(), e, "/etc/cni/net.d/", "w2"); nth != -1 {
 		t.Errorf("w1 is off, and w2 gets the free share %d", nth)
 	}
 }

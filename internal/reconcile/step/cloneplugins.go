@@ -16,7 +16,7 @@ import (
 // Network plugins expect the host to have those.
 func (s Binaries) withPlugins(ctx context.Context, e Env, h *goal.Host) error {
 	_, installsPlugins := h.Binaries[path.Join(e.Goal.Layout.CNI.Bin, "loopback")]
-	if from, err := s.sibling(e); installsPlugins && err == nil && e.vouchedFor(model.HostID(from.Name())) {
+	if from, err := controlPlaneSibling(e); installsPlugins && err == nil && vouchedFor(e, model.HostID(from.Name())) {
 		if err := copyPlugins(ctx, e, from); err != nil {
 			return fmt.Errorf("copy CNI plugins from %s: %w", from.Name(), err)
 		}
@@ -25,7 +25,7 @@ func (s Binaries) withPlugins(ctx context.Context, e Env, h *goal.Host) error {
 }
 
 // vouchedFor reports whether the file or etcd shows a host to be part of the control plane, so that it may supply binaries.
-func (e Env) vouchedFor(id model.HostID) bool {
+func vouchedFor(e Env, id model.HostID) bool {
 	return e.Goal.Host(id).Node.ControlPlane || e.Have.At(id).Etcd.Member.Is(model.Voter)
 }
 

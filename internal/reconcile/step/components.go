@@ -1,12 +1,6 @@
 package step
 
-import (
-	"context"
-
-	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/host"
-	"quorate.dev/quorate/internal/reconcile/goal"
-)
+import "quorate.dev/quorate/internal/model"
 
 // traits describes one component for the step Run and the rules: its preconditions, its effects on the model, and the cost of restarting
 // it. Unset fields have no effect. Each component's entry is in its own file.
@@ -31,8 +25,6 @@ type traits struct {
 	turns func(have, want *model.Host) bool
 	// halts returns the components that must be stopped while it changes.
 	halts func(have, want *model.Host) []model.Component
-	// once returns the files that it needs only for its first start.
-	once func(Run, context.Context, Env, *goal.Host) ([]host.File, error)
 }
 
 // group identifies the components that one step may start together; the groups start in order. etcd and the API server each have their

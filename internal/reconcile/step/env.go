@@ -85,11 +85,14 @@ var ErrNotYet = errors.New("not yet")
 
 var errNoKeys = errors.New("the cluster's keys could not be read from any control plane node")
 
-// goal returns the host's desired state.
-func (o on) goal(e Env) (*goal.Host, error) {
-	h, ok := e.Goal.Hosts[o.ID]
+// ID returns the name of the step's host.
+func (e Env) ID() model.HostID { return model.HostID(e.Host.Name()) }
+
+// Desired returns the desired state of a host.
+func (e Env) Desired(id model.HostID) (*goal.Host, error) {
+	h, ok := e.Goal.Hosts[id]
 	if !ok {
-		return nil, fmt.Errorf("%s is not in the file", o.ID)
+		return nil, fmt.Errorf("%s is not in the file", id)
 	}
 	return h, nil
 }

@@ -34,7 +34,6 @@ var etcdMember = traits{
 		}
 	},
 	stopped: func(h *model.Host) { h.Etcd.Healthy, h.Etcd.Data = model.Is(false), model.Is(true) },
-	once:    Run.bootstrapFile,
 }
 
 // Outdate implements plan.Outdating. Without a running member there is no member list, and new hosts could be voters without data.
@@ -121,37 +120,37 @@ func (s Run) drainMember(ctx context.Context, e Env) (restore func()) {
 	if !restarts {
 		return func() {}
 	}
-	return s.drainVoter(ctx, e)
+	return drainVoter(ctx, e, s.ID)
 }
 
 // drainVoter does so if the host has a voter, and another one remains.
-func (o on) drainVoter(ctx context.Context, e Env) (restore func()) {
-	if !precond.Votes(e.Have.Hosts[o.ID]) || len(stayingVoters(e, o.ID)) == 0 {
+func drainVoter(ctx context.Context, e Env, id model.HostID) (restore func()) {
+	if !precond.Votes(e.Have.Hosts[id]) || len(stayingVoters(e, id)) == 0 {
 		return func() {}
 	}
-	errLeader := o.stepDown(ctx, e)
-	balancers := drain.Balancers(e.Have, o.ID, e.Goal.Layout, e.On)
-	restore, err := drain.Member(ctx, string(o.ID), balancers, time.Minute, e.Say)
+	errLeader := stepDown(ctx, e, id)
+	balancers := drain.Balancers(e.Have, id, e.Goal.Layout, e.On)
+	restore, err := drain.Member(ctx, string(id), balancers, time.Minute, e.Say)
 	if err = errors.Join(errLeader, err); err != nil {
-		e.Say("%s: requests may fail while its etcd member restarts: %v", o.ID, err)
+		e.Say("%s: requests may fail while its etcd member restarts: %v", id, err)
 	}
 	return restore
 }
 
 // stepDown transfers leadership if the member is the leader. etcd does so when it stops, but only after it has closed its port and
 // waited for its clients. To quorate-lb that looks like a failed leader, and an adopted unit may be killed before then.
-func (o on) stepDown(ctx context.Context, e Env) error {
-	if seen := e.Have.Leader; seen != "" && seen != o.ID {
+func stepDown(ctx context.Context, e Env, id model.HostID) error {
+	if seen := e.Have.Leader; seen != "" && seen != id {
 		return nil
 	}
 	other, err := e.Etcd(ctx)
 	if err != nil {
 		return err
 	}
-	if at, err := leader(ctx, e, other); err != nil || at != o.ID {
+	if at, err := leader(ctx, e, other); err != nil || at != id {
 		return err
 	}
-	return transferLeadership(ctx, e, o.ID, other)
+	return transferLeadership(ctx, e, id, other)
 }
 
 // transferLeadership makes the member that to is connected to the leader.
@@ -169,11 +168,11 @@ func transferLeadership(ctx context.Context, e Env, from model.HostID, to *etcd.
 
 // bootstrapFile returns the initial cluster settings for a member without data, in a file that does not survive a reboot. A manifest from
 // kubeadm contains those settings itself.
-func (s Run) bootstrapFile(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
-	if e.Have.Hosts[s.ID].Etcd.Data.Is(true) || h.Services[model.Etcd].Made != nil {
+func bootstrapFile(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
+	if e.Have.Hosts[e.ID()].Etcd.Data.Is(true) || h.Services[model.Etcd].Made != nil {
 		return nil, nil
 	}
-	state, members, err := s.beginsWith(ctx, e, h)
+	state, members, err := beginsWith(ctx, e, h)
 	if err != nil {
 		return nil, err
 	}
@@ -182,11 +181,11 @@ func (s Run) bootstrapFile(ctx context.Context, e Env, h *goal.Host) ([]host.Fil
 
 // beginsWith returns the initial cluster state and members for a member without data: those of a new cluster, or the existing cluster's
 // current member list.
-func (s Run) beginsWith(ctx context.Context, e Env, h *goal.Host) (etcd.State, []topology.Node, error) {
+func beginsWith(ctx context.Context, e Env, h *goal.Host) (etcd.State, []topology.Node, error) {
 	if !e.Have.Bootstrapped() {
 		return etcd.New, e.Goal.Base.EtcdMembers, nil
 	}
-	if e.Have.Hosts[s.ID].Etcd.Data.Is(true) {
+	if e.Have.Hosts[e.ID()].Etcd.Data.Is(true) {
 		return etcd.Existing, e.Goal.Base.EtcdMembers, nil // it resumes from its data
 	}
 	c, err := e.Etcd(ctx)

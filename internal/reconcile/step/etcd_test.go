@@ -48,10 +48,11 @@ func TestMemberIsDrainedBeforeItsRestart(t *testing.T) {
 		have.Put("cp2", voter)
 		have.Leader = "cp2"
 		member := &goal.Host{Services: [model.NumComponents]*service.Service{model.Etcd: {Name: "etcd", Unit: "[Unit]\n"}}}
+		member.Methods[model.Etcd] = goal.RenderUnit
 		e := Env{Host: cp1, Have: have, Goal: &goal.Goal{Layout: at, Hosts: map[model.HostID]*goal.Host{"cp1": member}}, Say: t.Errorf,
 			Keep: func(string, string) {}, CrashLooping: func(model.Component) bool { return false },
 			On: func(id model.HostID) host.Host { return map[model.HostID]host.Host{"cp1": cp1, "cp2": cp2}[id] }}
-		_ = onHost("cp1", &want).running(have, have.At("cp1"), []model.Component{model.Etcd}).Do(t.Context(), e)
+		_ = newRun(onHost("cp1", &want), have, have.At("cp1"), []model.Component{model.Etcd}).Do(t.Context(), e)
 		restored := slices.ContainsFunc(cp2.Ran(), func(c string) bool { return strings.HasSuffix(c, "rm -f "+at.Balancer.Leaving) })
 		if len(cp1.Ran()) == 0 || restored != drained {
 			t.Errorf("%s: cp1 ran %q, and cp2 %q", running, cp1.Ran(), cp2.Ran())

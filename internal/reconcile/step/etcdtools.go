@@ -70,7 +70,7 @@ func checkEtcdutl(ctx context.Context, h host.Host, at layout.Layout) error {
 
 // etcdBinaries returns quorate's own etcd binaries for the step's host.
 func etcdBinaries(e Env) []artifact.File {
-	return lists.Where(e.Goal.Host(model.HostID(e.Host.Name())).Built.Binaries, func(f artifact.File) bool {
+	return lists.Where(e.Goal.Host(e.ID()).Built.Binaries, func(f artifact.File) bool {
 		return slices.Contains(goal.EtcdPrograms, f.Name)
 	})
 }
@@ -83,7 +83,7 @@ func linkEtcdTools(ctx context.Context, e Env) error {
 // linkUnitTools uses the tools that are installed with an adopted etcd unit, which may be unable to read data from another version's
 // etcdutl.
 func linkUnitTools(ctx context.Context, e Env) error {
-	if id := model.HostID(e.Host.Name()); e.Have.Hosts[id].Components[model.Etcd].Disk.Is("") {
+	if id := e.ID(); e.Have.Hosts[id].Components[model.Etcd].Disk.Is("") {
 		return nil // it has not joined yet
 	}
 	found, err := programsOf(ctx, e, e.Host, model.Etcd)

@@ -17,15 +17,15 @@ import (
 var foundRestartScript string
 
 // onlyRereads reports whether a static pod is as desired, except that its keys have changed since it started.
-func (s Run) onlyRereads(e Env, v model.Component) bool {
-	is, want := e.Have.Hosts[s.ID].Components[v], s.Want.Components[v]
-	return want.Pod && is.Running == model.OlderKeys() && model.Same(is.Disk, want.Disk) && len(s.anew) == 0
+func onlyRereads(e Env, r Request, v model.Component) bool {
+	is, want := e.Have.Hosts[e.ID()].Components[v], r.Want.Components[v]
+	return want.Pod && is.Running == model.OlderKeys() && model.Same(is.Disk, want.Disk) && len(r.Pods) == 0
 }
 
 // restartFoundPod restarts a static pod of an adopted cluster, whose hosts may lack crictl. It ends the process, and the kubelet starts
 // it again. An API server that needs the flag for its first encryption key gets a new manifest instead.
-func (s Run) restartFoundPod(ctx context.Context, e Env, v model.Component) error {
-	svc := e.Goal.Host(s.ID).Services[v]
+func restartFoundPod(ctx context.Context, e Env, r Request, v model.Component) error {
+	svc := e.Goal.Host(e.ID()).Services[v]
 	if v != model.APIServer {
 		_, err := shDetached(ctx, e, "restart "+svc.Name, "restart-"+v.String(), e.Goal.Layout.Script(service.Workloads+foundRestartScript),
 			svc.Name)
@@ -37,18 +37,18 @@ func (s Run) restartFoundPod(ctx context.Context, e Env, v model.Component) erro
 	}
 	pod, err := edit.ReadPod(string(text))
 	if err == nil {
-		pod, err = withEncryption(e, s.ID, pod)
+		pod, err = withEncryption(e, e.ID(), pod)
 	}
 	if err != nil {
-		return fmt.Errorf("%s of %s: %w", svc.Path(), s.ID, err)
+		return fmt.Errorf("%s of %s: %w", svc.Path(), e.ID(), err)
 	}
 	if pod.Text() != string(text) {
-		if err := s.writeManifest(ctx, e, host.File{Path: svc.Path(), Content: []byte(pod.Text()), Mode: 0o600}, true); err != nil {
+		if err := writeManifest(ctx, e, r, host.File{Path: svc.Path(), Content: []byte(pod.Text()), Mode: 0o600}, true); err != nil {
 			return err
 		}
 		return awaitGate(ctx, e)
 	}
-	if err := s.gatePod(ctx, e); err != nil {
+	if err := gatePod(ctx, e); err != nil {
 		return err
 	}
 	_, err = shDetached(ctx, e, "restart "+svc.Name, "restart-apiserver",

@@ -89,7 +89,7 @@ func (s TakeKey) Do(ctx context.Context, e Env) error {
 const apart = 2500 * time.Millisecond
 
 func (s TakeKey) put(ctx context.Context, e Env, keys pki.Shared) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}

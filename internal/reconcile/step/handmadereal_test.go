@@ -29,8 +29,8 @@ func written(t *testing.T, name string) string {
 	return string(testenv.ReadFile(t, filepath.Join("..", "..", "ops", "adopt", "units", "testdata", name)))
 }
 
-// shrinking returns a step on the first of three control plane nodes, while the other two are being removed.
-func shrinking(h host.Host) (Run, Env) {
+// shrinking returns a request for the first of three control plane nodes, while the other two are being removed.
+func shrinking(h host.Host) (Request, Env) {
 	at := layout.Systemd().With(map[string]string{"loadBalancer": "/data/k8s/kube-nginx/kube-nginx.conf"}, nil,
 		map[string]string{"etcd": "kube-etcd"})
 	at.Origins = model.AllOf(model.FoundUnits)
@@ -50,7 +50,7 @@ func shrinking(h host.Host) (Run, Env) {
 		}}
 	cp1 := model.SetOf[model.HostID]("cp1")
 	want := model.Host{Backends: model.Is(cp1), EtcdVia: model.Is(model.Route{Kind: model.EachDirectly, Backends: cp1})}
-	return Run{on: onHost("cp1", &want)}, e
+	return Request{Want: &want}, e
 }
 
 // Only the removed hosts are deleted from a unit. Every other byte stays, as do its mode, its owner and any unknown server.
@@ -74,8 +74,8 @@ func TestTakesLeavingOutOfUnits(t *testing.T) {
 			return hosttest.Framed(stdin, "unit "+c.file, "FragmentPath="+path+"\n", "file "+path, text, "mode "+path, "640 0:4 root:adm\n",
 				"output", "")
 		}, "sh")
-		s, e := shrinking(h)
-		if err := s.editLists(t.Context(), e, c.v); err != nil {
+		r, e := shrinking(h)
+		if err := editLists(t.Context(), e, r, c.v); err != nil {
 			t.Fatal(err)
 		}
 		f, there := h.File(path)
@@ -93,14 +93,14 @@ func TestEmptyMemberAsksWhoThereIs(t *testing.T) {
 		return hosttest.Framed(stdin, "unit kube-etcd.service", "FragmentPath=/u\n", "file /u", written(t, "kube-etcd.service"),
 			"mode /u", "644 0:0 root:root\n", "output", "")
 	}, "sh")
-	s, e := shrinking(h)
-	s.Set = []model.Component{model.Etcd}
+	r, e := shrinking(h)
+	r.Set = []model.Component{model.Etcd}
 	e.Have.Edit("cp1", func(h *model.Host) {
 		h.Etcd.Data, h.Components[model.Etcd].Disk = model.Is(false), model.Is(service.AsFound)
 	})
 	none := errors.New("no member answers")
 	e.Etcd = func(context.Context) (*etcd.Client, error) { return nil, none }
-	if err := s.editUnits(t.Context(), e); !errors.Is(err, none) {
+	if err := editUnits(t.Context(), e, r); !errors.Is(err, none) {
 		t.Errorf("%v; it ran %q", err, h.Ran())
 	}
 }
@@ -113,12 +113,12 @@ func TestMemberRestartsForItsProgram(t *testing.T) {
 			restarted = restarted || strings.Contains(fmt.Sprint(c.Args, string(stdin)), "systemctl restart")
 			return hosttest.Framed(stdin, "output", "")
 		}, "sh")
-		s, e := shrinking(h)
-		s.Set, s.Want.Components[model.Etcd].Disk = []model.Component{model.Etcd}, model.Is(service.AsFound)
+		r, e := shrinking(h)
+		r.Set, r.Want.Components[model.Etcd].Disk = []model.Component{model.Etcd}, model.Is(service.AsFound)
 		e.Have.Edit("cp1", func(h *model.Host) {
 			h.Components[model.Etcd] = model.ComponentState{Disk: model.Is(service.AsFound), Running: model.Is(running)}
 		})
-		if err := s.editUnits(t.Context(), e); err != nil || restarted != restarts {
+		if err := editUnits(t.Context(), e, r); err != nil || restarted != restarts {
 			t.Errorf("running %q: restarted: %t, %v", running, restarted, err)
 		}
 	}
@@ -132,12 +132,12 @@ func TestInterruptedCloneIsEnabled(t *testing.T) {
 			enabled = enabled || strings.Contains(fmt.Sprint(c.Args, string(stdin)), "systemctl enable")
 			return hosttest.Framed(stdin, "output", "")
 		}, "sh")
-		s, e := shrinking(h)
-		s.Set, e.Goal.Hosts["cp1"].Joins = []model.Component{model.Scheduler}, cloned
+		r, e := shrinking(h)
+		r.Set, e.Goal.Hosts["cp1"].Joins = []model.Component{model.Scheduler}, cloned
 		e.Have.Edit("cp1", func(h *model.Host) {
 			h.Components[model.Scheduler] = model.ComponentState{Disk: model.Is(service.AsFound), Running: model.Is("")}
 		})
-		if err := s.editUnits(t.Context(), e); err != nil || enabled != cloned {
+		if err := editUnits(t.Context(), e, r); err != nil || enabled != cloned {
 			t.Errorf("cloned: %t, enabled: %t, %v", cloned, enabled, err)
 		}
 	}
@@ -153,8 +153,8 @@ func TestLeadsAway(t *testing.T) {
 		return hosttest.Framed(stdin, "unit kube-nginx.service", "FragmentPath=/u\n", "file /u", unit, "mode /u", "644 0:0 root:root\n",
 			"output", "/kept\n")
 	}, "sh")
-	s, e := shrinking(h)
-	if err := s.leadDoor(t.Context(), e); err != nil {
+	r, e := shrinking(h)
+	if err := leadDoor(t.Context(), e, r); err != nil {
 		t.Fatal(err)
 	}
 	want := config

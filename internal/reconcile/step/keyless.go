@@ -7,7 +7,7 @@ import (
 )
 
 // canJoin blocks a plan with a new node whose certificates cannot be issued.
-func (o on) canJoin(c model.Cluster) error {
+func canJoin(o on, c model.Cluster) error {
 	h := c.Hosts[o.ID]
 	newNode := o.Want.Roles.Node() && h.Components[model.Kubelet].Disk.Is("")
 	newControlPlane := o.Want.Roles.Has(model.ControlPlane) && h.Components[model.APIServer].Disk.Is("")
@@ -18,11 +18,11 @@ func (o on) canJoin(c model.Cluster) error {
 }
 
 // canIssue defers the certificates of a node while the CA key is missing; the rest of the plan proceeds.
-func (o on) canIssue(c model.Cluster) error {
+func canIssue(o on, c model.Cluster) error {
 	if why := c.ExpiredCA.Why; why != "" && o.Want.Roles.Has(model.ControlPlane) {
 		return precond.Operator("its certificates cannot be issued: " + why)
 	}
-	if err := o.canJoin(c); err != nil || !c.MissingKeys.CA || !o.Want.Roles.Node() && !o.Want.Roles.Has(model.ControlPlane) {
+	if err := canJoin(o, c); err != nil || !c.MissingKeys.CA || !o.Want.Roles.Node() && !o.Want.Roles.Has(model.ControlPlane) {
 		return err
 	}
 	return plan.CauseError{Host: o.ID, What: "its certificates cannot be issued: " + c.MissingKeys.Why}

@@ -90,7 +90,7 @@ func (s CopyKeys) Need(c model.Cluster) error {
 		}
 		return errors.New("no reachable control plane node holds the cluster's keys")
 	}
-	if err := s.canJoin(c); err != nil {
+	if err := canJoin(s.on, c); err != nil {
 		return err
 	}
 	if s.Unmarked(c) {
@@ -124,7 +124,7 @@ func (s Certs) About() plan.About {
 }
 
 func (s Certs) Need(c model.Cluster) error {
-	if err := cmp.Or(s.Reach(c), s.canIssue(c)); err != nil {
+	if err := cmp.Or(s.Reach(c), canIssue(s.on, c)); err != nil {
 		return err
 	}
 	if !model.Same(c.Hosts[s.ID].Keys, s.Want.Keys) {
@@ -190,7 +190,7 @@ mv -T "$1" "$2"; sync`, fresh, at.Dir, at.CA.Cert, kept, fresh+strings.TrimPrefi
 }
 
 func (s CopyKeys) Do(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}
@@ -199,7 +199,7 @@ func (s CopyKeys) Do(ctx context.Context, e Env) error {
 	}
 	var carried []host.File
 	if h.Origin.Found() && h.Node.ControlPlane && e.Have.Hosts[s.ID].Components[model.APIServer].Disk.Is("") { // a promoted worker
-		if carried, err = s.volumes(ctx, e, h); err != nil {
+		if carried, err = volumeFiles(ctx, e, h); err != nil {
 			return err
 		}
 	}
@@ -210,12 +210,12 @@ func (s CopyKeys) Do(ctx context.Context, e Env) error {
 	if err := write(ctx, e, append(files, carried...)); err != nil {
 		return err
 	}
-	s.brought(e, carried)
+	reportCopied(e, carried)
 	return refreshCopies(ctx, e, h)
 }
 
 func (s Certs) Do(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}

@@ -51,9 +51,9 @@ func (s Addon) kubeadmReady(c model.Cluster) error {
 	return s.EndpointWorks(c)
 }
 
-// phases runs kubeadm phases on the host, with the host's configuration, and returns the output of the last one.
-func (o on) phases(ctx context.Context, e Env, phases ...[]string) ([]byte, error) {
-	h, err := o.goal(e)
+// addonPhases runs kubeadm phases on the host, with the host's configuration, and returns the output of the last one.
+func addonPhases(ctx context.Context, e Env, phases ...[]string) ([]byte, error) {
+	h, err := e.Desired(e.ID())
 	if err != nil {
 		return nil, err
 	}
@@ -121,47 +121,56 @@ func runPhases(ctx context.Context, e Env, config []byte, phases ...[]string) ([
 	return last.Stdout, err
 }
 
-// makePods brings kubeadm's manifests to the desired state. An existing one is edited if only its flags and image differ. Otherwise it is
-// backed up, and a kubeadm phase rewrites the whole file, which drops any manual additions.
-func (s Run) makePods(ctx context.Context, e Env, h *goal.Host, services []*service.Service) error {
-	for i, v := range s.Set {
-		m := services[i].Made
-		if m == nil || model.Same(e.Have.Hosts[s.ID].Components[v].Disk, s.Want.Components[v].Disk) {
+// kubeadmPods brings kubeadm's manifests to the desired state, and restarts their pods.
+func kubeadmPods(ctx context.Context, e Env, r Request) error {
+	return InOrder(ctx, e, r, installFiles, holdKubelet, hastenKubelet, makePods, setOverridesAside, restartWithPods, startJobs)
+}
+
+// makePods edits an existing manifest if only its flags and image differ. Otherwise it is backed up, and kubeadm rewrites the whole file,
+// which drops any manual additions.
+func makePods(ctx context.Context, e Env, r Request) error {
+	h := e.Goal.Host(e.ID())
+	for _, v := range r.Outdated(e) {
+		if !h.Services[v].IsPod() {
 			continue
 		}
-		if enough, err := s.amend(ctx, e, h, v); err != nil {
-			return err
-		} else if enough {
-			continue
-		}
-		state, members := etcd.State(""), []topology.Node(nil)
-		if v == model.Etcd {
-			var err error
-			if state, members, err = s.beginsWith(ctx, e, h); err != nil {
-				return err
-			}
-		}
-		of := h.Inputs
-		of.Patches = of.PatchesOf(v)
-		own, err := s.likeSibling(ctx, e, h, v, &of)
-		if err != nil {
-			return err
-		}
-		if uses := s.Want.EtcdVia.Or(model.Route{}).Backends; !uses.IsEmpty() {
-			of.EtcdMembers = lists.Where(of.Members, func(n topology.Node) bool { return uses.Has(model.HostID(n.Name)) })
-		}
-		config, err := component.KubeadmConfig(of, own, state, members)
-		if err != nil {
-			return err
-		}
-		if _, err = runPhases(ctx, e, config, m.Phase); err == nil && needsEdit(services[i]) {
-			_, err = s.edit(ctx, e, services[i])
+		enough, err := amend(ctx, e, h, v)
+		if err == nil && !enough {
+			err = generateManifest(ctx, e, r, v)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// generateManifest has kubeadm write the manifest of a static pod. In an adopted cluster, it gets the settings of another node's.
+func generateManifest(ctx context.Context, e Env, r Request, v model.Component) (err error) {
+	h := e.Goal.Host(e.ID())
+	state, members := etcd.State(""), []topology.Node(nil)
+	if v == model.Etcd {
+		if state, members, err = beginsWith(ctx, e, h); err != nil {
+			return err
+		}
+	}
+	in := h.Inputs
+	in.Patches = in.PatchesOf(v)
+	adopted, err := likeSibling(ctx, e, h, v, &in)
+	if err != nil {
+		return err
+	}
+	if uses := r.Want.EtcdVia.Or(model.Route{}).Backends; !uses.IsEmpty() {
+		in.EtcdMembers = lists.Where(in.Members, func(n topology.Node) bool { return uses.Has(model.HostID(n.Name)) })
+	}
+	config, err := component.KubeadmConfig(in, adopted, state, members)
+	if err != nil {
+		return err
+	}
+	if _, err = runPhases(ctx, e, config, h.Services[v].Made.Phase); err == nil && needsEdit(h.Services[v]) {
+		_, err = editManifest(ctx, e, h.Services[v])
+	}
+	return err
 }
 
 // needsEdit reports whether kubeadm's manifest may differ from the desired one: it has the image of an emulated version, and older patch
@@ -173,27 +182,24 @@ func needsEdit(svc *service.Service) bool {
 }
 
 // amend prepares the user's additions to a pod, and edits its manifest if only its flags and image differ.
-func (s Run) amend(ctx context.Context, e Env, h *goal.Host, v model.Component) (enough bool, err error) {
-	have, svc := e.Have.At(s.ID), h.Services[v]
-	if e.Goal.Layout.Origins.AdoptedKubeadm() {
-		return s.amendFound(ctx, e, h, v, svc)
-	}
+func amend(ctx context.Context, e Env, h *goal.Host, v model.Component) (enough bool, err error) {
+	have, svc := e.Have.At(e.ID()), h.Services[v]
 	if have.Components[v].Disk.Is("") && !have.Move.Begun && len(svc.Files)+len(svc.Made.Sources) == 0 {
 		return false, nil
 	}
-	if err := s.custom(ctx, e, svc); err != nil {
+	if err := prepareAdditions(ctx, e, svc); err != nil {
 		return false, err
 	}
 	if v != model.Etcd || have.Etcd.Data.Is(true) { // a member without data needs new initial cluster flags
-		if enough, err = s.edit(ctx, e, svc); enough || err != nil {
+		if enough, err = editManifest(ctx, e, svc); enough || err != nil {
 			return enough, err
 		}
 	}
-	return false, s.keepManifest(ctx, e, v)
+	return false, keepManifest(ctx, e, v)
 }
 
 // keepManifest backs up an existing manifest before kubeadm overwrites it.
-func (s Run) keepManifest(ctx context.Context, e Env, v model.Component) error {
+func keepManifest(ctx context.Context, e Env, v model.Component) error {
 	at := component.ManifestPath(e.Goal.Layout, v)
 	kept, err := sh(ctx, e, "back up "+at, `[ -e "$1" ] || exit 0
 d=$2/$(date -u +%Y%m%dT%H%M%SZ)${1%/*}; mkdir -p -m 700 "$2" && mkdir -p "$d" && cp -p "$1" "$d/" && echo "$d/${1##*/}"`,
@@ -204,9 +210,9 @@ d=$2/$(date -u +%Y%m%dT%H%M%SZ)${1%/*}; mkdir -p -m 700 "$2" && mkdir -p "$d" &&
 	return err
 }
 
-// custom checks that the sources of the user's volumes exist. It also moves aside the component's patches that are no longer desired,
+// prepareAdditions checks that the sources of the user's volumes exist. It also moves aside the component's patches that are no longer desired,
 // because kubeadm applies every patch that it finds.
-func (s Run) custom(ctx context.Context, e Env, svc *service.Service) error {
+func prepareAdditions(ctx context.Context, e Env, svc *service.Service) error {
 	wanted := lists.Map(svc.Files, func(f service.File) string { return path.Base(f.Path) })
 	out, err := sh(ctx, e, "move old patches aside", `cd "$1" 2>/dev/null || exit 0
 for f in "$3"*; do
@@ -228,15 +234,15 @@ done`, e.Goal.Layout.Kubelet.Patches, e.Goal.Layout.Own.Kept, svc.Name, strings.
 	missing, err := sh(ctx, e, "check the volumes' sources", `for p; do [ -e "$p" ] || echo "$p"; done`, svc.Made.Sources...)
 	if err == nil && missing != "" {
 		err = fmt.Errorf("%s does not exist on %s, so its pod would never start; create it, or set pathType: "+
-			"DirectoryOrCreate (spec.components.%s.extraVolumes); nothing was changed", strings.Join(strings.Fields(missing), ", "), s.ID, svc.Name)
+			"DirectoryOrCreate (spec.components.%s.extraVolumes); nothing was changed", strings.Join(strings.Fields(missing), ", "), e.ID(), svc.Name)
 	}
 	return err
 }
 
-// edit changes the flags and the image in a component's manifest, if nothing else differs. It reports whether that was enough.
-func (s Run) edit(ctx context.Context, e Env, svc *service.Service) (bool, error) {
+// editManifest changes the flags and the image in a component's manifest, if nothing else differs. It reports whether that was enough.
+func editManifest(ctx context.Context, e Env, svc *service.Service) (bool, error) {
 	at, from := svc.Path(), []string{svc.Path()}
-	if e.Have.At(s.ID).Move.Begun { // BeginMove has moved it aside
+	if e.Have.At(e.ID()).Move.Begun { // BeginMove has moved it aside
 		from = append(from, path.Join(e.Goal.Layout.Own.Stopped, path.Base(at)))
 	}
 	text, err := sh(ctx, e, "read the manifest", `for f; do [ ! -f "$f" ] || exec cat "$f"; done`, from...)
@@ -252,7 +258,7 @@ func (s Run) edit(ctx context.Context, e Env, svc *service.Service) (bool, error
 }
 
 // program returns the command that runs a binary on the step's host.
-func program(e Env, name string) string { return e.Goal.Binary(model.HostID(e.Host.Name()), name) }
+func program(e Env, name string) string { return e.Goal.Binary(e.ID(), name) }
 
 // kubeadmConfig returns the configuration of an adopted cluster, which is the input of kubeadm's phases; nil if quorate generates that.
 func kubeadmConfig(ctx context.Context, e Env) ([]byte, error) {

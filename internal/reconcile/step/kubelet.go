@@ -38,7 +38,6 @@ var kubelet = traits{
 		}
 	},
 	stopped: func(h *model.Host) { h.Via = model.Is(model.Route{}) },
-	once:    Run.firstCertificate,
 }
 
 // unregistered reports a kubelet that runs as desired, but whose Node does not exist. A kubelet registers only when it starts,
@@ -110,7 +109,7 @@ func (s Run) nodeReady(c model.Cluster, h model.Host) error {
 
 // firstCertificate issues a client certificate for a kubelet that has none; the kubelet then rotates it. A bootstrap token would be valid
 // for any node name, and a kubelet that starts before its API server could not use it.
-func (s Run) firstCertificate(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
+func firstCertificate(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
 	if e.Joined {
 		return nil, nil
 	}

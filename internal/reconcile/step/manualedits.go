@@ -52,11 +52,11 @@ func manualEdits(ctx context.Context, e Env, from host.Host, to *goal.Host, v mo
 }
 
 // editedPaths returns the volumes and files that a sibling's edits need on a host that does not have its own manifests yet.
-func (o on) editedPaths(ctx context.Context, e Env, h *goal.Host, config []byte) (mounts []kubeadm.HostPathMount, files []string, _ error) {
-	if e.Have.At(o.ID).Components[model.APIServer].Disk.Not("") {
+func editedPaths(ctx context.Context, e Env, h *goal.Host, config []byte) (mounts []kubeadm.HostPathMount, files []string, _ error) {
+	if e.Have.At(e.ID()).Components[model.APIServer].Disk.Not("") {
 		return nil, nil, nil
 	}
-	from, err := o.sibling(e)
+	from, err := controlPlaneSibling(e)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -73,7 +73,7 @@ func (o on) editedPaths(ctx context.Context, e Env, h *goal.Host, config []byte)
 // editedManifests returns the paths of the host's own manifests that have manual edits.
 func editedManifests(ctx context.Context, e Env, config []byte) (paths []string, _ error) {
 	for _, v := range component.MadeByKubeadm {
-		edits, _, err := manualEdits(ctx, e, e.Host, e.Goal.Hosts[model.HostID(e.Host.Name())], v, config)
+		edits, _, err := manualEdits(ctx, e, e.Host, e.Goal.Hosts[e.ID()], v, config)
 		if edits.Manual() { // even if kubeadm's configuration could not hold them
 			paths = append(paths, component.ManifestPath(e.Goal.Layout, v))
 		} else if err != nil {
@@ -102,14 +102,14 @@ func withFlags(config []byte, v model.Component, flags map[string][]string, etcd
 
 // likeSibling returns an adopted cluster's configuration with a sibling's flags, or nil in other clusters. The sibling's other edits
 // become a patch, which is written to the host and added to of.
-func (o on) likeSibling(ctx context.Context, e Env, h *goal.Host, v model.Component, of *component.Inputs) ([]byte, error) {
+func likeSibling(ctx context.Context, e Env, h *goal.Host, v model.Component, of *component.Inputs) ([]byte, error) {
 	config, err := kubeadmConfig(ctx, e)
 	if err != nil || config == nil {
 		return nil, err
 	}
-	from, err := o.sibling(e)
+	from, err := controlPlaneSibling(e)
 	if err != nil {
-		if _, none := restoredKubeadm(ctx, e); none == nil || e.Have.At(o.ID).Runs(model.APIServer) {
+		if _, none := restoredKubeadm(ctx, e); none == nil || e.Have.At(e.ID()).Runs(model.APIServer) {
 			return config, nil // it is the only control plane node
 		}
 		return nil, err

@@ -37,8 +37,8 @@ func TestEditedPathsWithoutSibling(t *testing.T) {
 	for disk, fails := range map[string]bool{"": true, "digest": false} {
 		var h model.Host
 		h.Components[model.APIServer].Disk = model.Is(disk)
-		e := Env{Goal: &goal.Goal{}, Have: model.Cluster{Hosts: map[model.HostID]model.Host{"cp2": h}}}
-		if _, _, err := onHost("cp2", nil).editedPaths(t.Context(), e, &goal.Host{}, nil); (err != nil) != fails {
+		e := Env{Host: hosttest.New("cp2"), Goal: &goal.Goal{}, Have: model.Cluster{Hosts: map[model.HostID]model.Host{"cp2": h}}}
+		if _, _, err := editedPaths(t.Context(), e, &goal.Host{}, nil); (err != nil) != fails {
 			t.Errorf("with the manifest %q: %v", disk, err)
 		}
 	}

@@ -35,7 +35,7 @@ func marked(h *model.Host) {
 // Interim implements plan.Step. The marker file is written atomically.
 func (s Mark) Interim(*model.Cluster) {}
 
-func (s Mark) Do(ctx context.Context, e Env) error { return write(ctx, e, s.marks(e)) }
+func (s Mark) Do(ctx context.Context, e Env) error { return write(ctx, e, marks(e)) }
 
 // MarkHost runs the step Mark outside a plan.
 func MarkHost(ctx context.Context, e Env, id model.HostID) error {
@@ -43,9 +43,9 @@ func MarkHost(ctx context.Context, e Env, id model.HostID) error {
 }
 
 // marks returns a host's marker files. The cluster's marker file is last.
-func (o on) marks(e Env) (files []host.File) {
+func marks(e Env) (files []host.File) {
 	own := e.Goal.Layout.Own
-	if e.Have.Hosts[o.ID].Etcd.Data.Is(true) {
+	if e.Have.Hosts[e.ID()].Etcd.Data.Is(true) {
 		files = append(files, host.File{Path: own.Bootstrapped, Mode: 0o644})
 	}
 	return append(files, host.File{Path: own.Marker, Content: []byte(e.Goal.Want.Name + "\n"), Mode: 0o644})

@@ -24,7 +24,7 @@ func (s MarkJoining) Need(c model.Cluster) error {
 	if !c.Quorum("") { // a wrong marker file would prevent the bootstrap
 		return precond.NoQuorum(c, ", so it is not certain that there is a cluster to join")
 	}
-	return s.learned(c)
+	return learned(s.on, c)
 }
 
 func (s MarkJoining) Effect(c *model.Cluster) {

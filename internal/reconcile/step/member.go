@@ -158,7 +158,7 @@ func (s SetAside) Need(c model.Cluster) error {
 	if !c.Hosts[s.ID].Etcd.Member.Is(model.NoMember) || !c.Quorum("") {
 		return errors.New("etcd has not confirmed that it is no longer a member")
 	}
-	return s.learned(c)
+	return learned(s.on, c)
 }
 
 func (s SetAside) Effect(c *model.Cluster) {
@@ -246,7 +246,7 @@ func soon(err error) error {
 }
 
 func (s AddLearner) Do(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}

@@ -57,7 +57,7 @@ func (s BeginMove) Need(c model.Cluster) error {
 	case !s.stops:
 		return nil
 	case !certified && s.move.Gone:
-		return s.canIssue(c)
+		return canIssue(s.on, c)
 	case s.move.Gone:
 		return nil
 	case !certified:
@@ -92,7 +92,7 @@ func (s BeginMove) Interim(c *model.Cluster) {
 
 // Do implements Action. The record comes first, because the files that show the previous address are about to change.
 func (s BeginMove) Do(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (s BeginMove) stop(ctx context.Context, e Env) error {
 		}
 		script := moveScript + `stop_gently "$1"`
 		if v == model.APIServer && e.Goal.Layout.Origins.Adopted() { // it gives load balancers no notice
-			if err := s.gatePod(ctx, e); err != nil {
+			if err := gatePod(ctx, e); err != nil {
 				return err
 			}
 			script = lingerScript + "\n" + script
@@ -142,7 +142,7 @@ func (s BeginMove) stop(ctx context.Context, e Env) error {
 	if err := gently(model.APIServer); err != nil {
 		return err
 	}
-	defer s.drainVoter(ctx, e)()
+	defer drainVoter(ctx, e, s.ID)()
 	if err := gently(model.Etcd); err != nil {
 		return err
 	}

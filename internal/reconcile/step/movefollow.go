@@ -35,7 +35,7 @@ func (s FollowMove) Effect(c *model.Cluster) {
 func (s FollowMove) Interim(*model.Cluster) {}
 
 func (s FollowMove) Do(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}

@@ -30,12 +30,12 @@ const (
 	carryBytes = 1 << 20
 )
 
-// volumes checks a new host of an adopted cluster, and reads from a sibling the files that kubeadm's pods use and the host lacks.
-func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
+// volumeFiles checks a new host of an adopted cluster, and reads from a sibling the files that kubeadm's pods use and the host lacks.
+func volumeFiles(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
 	if !e.Goal.Layout.Origins.Adopted() {
 		return nil, nil
 	}
-	if err := s.resolves(ctx, e); err != nil || !h.Node.ControlPlane || !e.Goal.Layout.Origins.Kubeadm() {
+	if err := resolves(ctx, e); err != nil || !h.Node.ControlPlane || !e.Goal.Layout.Origins.Kubeadm() {
 		return nil, err
 	}
 	text, err := kubeadmConfig(ctx, e)
@@ -46,7 +46,7 @@ func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 	if err != nil {
 		return nil, err
 	}
-	mounts, named, err := s.editedPaths(ctx, e, h, text)
+	mounts, named, err := editedPaths(ctx, e, h, text)
 	if err != nil {
 		return nil, err
 	}
@@ -63,17 +63,17 @@ func (s on) volumes(ctx context.Context, e Env, h *goal.Host) ([]host.File, erro
 	}
 	if i := slices.IndexFunc(have, func(p string) bool { return slices.Contains(lacks, p) }); i >= 0 {
 		return nil, fmt.Errorf("%s does not exist on %s, but it is mounted into the control plane; "+
-			"create it, then apply again; nothing was changed on that host", have[i], s.ID)
+			"create it, then apply again; nothing was changed on that host", have[i], e.ID())
 	}
 	bring = slices.DeleteFunc(bring, func(p string) bool { return !slices.Contains(lacks, p) })
 	if len(bring) == 0 {
 		return nil, nil
 	}
-	from, err := s.sibling(e)
+	from, err := controlPlaneSibling(e)
 	if err != nil {
 		return nil, err
 	}
-	files, err := carry(ctx, from, s.ID, bring)
+	files, err := carry(ctx, from, e.ID(), bring)
 	return slices.DeleteFunc(files, func(f host.File) bool { return f.Path == e.Goal.Layout.PKI.Encryption && slices.Contains(keys, f.Path) }),
 		err
 }
@@ -87,17 +87,17 @@ func portablePaths(at layout.Layout, paths []string) []string {
 	})
 }
 
-// brought reports the files that were copied.
-func (s on) brought(e Env, files []host.File) {
+// reportCopied reports the files that were copied.
+func reportCopied(e Env, files []host.File) {
 	for _, f := range files {
 		if path.Dir(f.Path) != e.Goal.Layout.Own.Stopped { // manifests are reported when their pods start
-			e.Say("%s: copied %s, which the control plane uses", s.ID, f.Path)
+			e.Say("%s: copied %s, which the control plane uses", e.ID(), f.Path)
 		}
 	}
 }
 
 // resolves checks that the name of an external load balancer also resolves on the new host.
-func (s on) resolves(ctx context.Context, e Env) error {
+func resolves(ctx context.Context, e Env) error {
 	name, _, _ := net.SplitHostPort(e.Goal.Base.Endpoint())
 	if e.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer {
 		return nil
@@ -105,17 +105,17 @@ func (s on) resolves(ctx context.Context, e Env) error {
 	_, err := sh(ctx, e, "resolve "+name, `getent ahosts "$1" >/dev/null`, name)
 	if exit, ran := errors.AsType[*host.ExitError](err); ran && exit.Code == 2 { // getent found no such name
 		return fmt.Errorf("the endpoint's name %s cannot be resolved on %s; correct its DNS or /etc/hosts, then apply again; nothing was "+
-			"changed there", name, s.ID)
+			"changed there", name, e.ID())
 	}
 	return err
 }
 
-// sibling returns a control plane node that has the contents of the volumes: an adopted one, or a running one to which they were copied.
-func (o on) sibling(e Env) (host.Host, error) {
+// controlPlaneSibling returns a control plane node that has the contents of the volumes: an adopted one, or a running one to which they were copied.
+func controlPlaneSibling(e Env) (host.Host, error) {
 	var joined host.Host
 	for _, id := range e.Have.IDs() { // including one that is being replaced
 		h, up := e.Goal.Host(id), e.Have.Hosts[id]
-		if id == o.ID || e.Goal.Hosts[id] != nil && !h.Node.ControlPlane || !up.Up() || e.On(id) == nil {
+		if id == e.ID() || e.Goal.Hosts[id] != nil && !h.Node.ControlPlane || !up.Up() || e.On(id) == nil {
 			continue
 		}
 		if h.Origin.Found() && !up.Components[model.APIServer].Disk.Is("") { // otherwise it is a worker being promoted

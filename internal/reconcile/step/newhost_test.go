@@ -61,15 +61,15 @@ func TestResolves(t *testing.T) {
 	e := Env{Host: h, Goal: &goal.Goal{File: file}}
 	e.Goal.Base.Spec = file.Spec
 	h.Exit(2, "", "sh")
-	if err := onHost("cp2", nil).resolves(t.Context(), e); err == nil || !strings.Contains(err.Error(), "cannot be resolved on cp2") {
+	if err := resolves(t.Context(), e); err == nil || !strings.Contains(err.Error(), "cannot be resolved on cp2") {
 		t.Errorf("unknown name: %v", err)
 	}
 	h.Exit(127, "getent: not found", "sh")
-	if err := onHost("cp2", nil).resolves(t.Context(), e); err == nil || !strings.Contains(err.Error(), "getent: not found") {
+	if err := resolves(t.Context(), e); err == nil || !strings.Contains(err.Error(), "getent: not found") {
 		t.Errorf("no getent: %v", err)
 	}
 	h.Down(host.ErrUnreachable)
-	if err := onHost("cp2", nil).resolves(t.Context(), e); !errors.Is(err, host.ErrUnreachable) {
+	if err := resolves(t.Context(), e); !errors.Is(err, host.ErrUnreachable) {
 		t.Errorf("unreachable host: %v", err)
 	}
 }
@@ -103,7 +103,8 @@ func TestSibling(t *testing.T) {
 		if c.name == "it is being replaced" {
 			delete(g.Hosts, "cp1")
 		}
-		h, err := onHost("cp4", nil).sibling(Env{Goal: g, Have: have, On: func(id model.HostID) host.Host { return hosttest.New(string(id)) }})
+		h, err := controlPlaneSibling(Env{Host: hosttest.New("cp4"), Goal: g, Have: have,
+			On: func(id model.HostID) host.Host { return hosttest.New(string(id)) }})
 		if (err != nil) != (c.want == "") || err == nil && h.Name() != c.want {
 			t.Errorf("%s: from %v, %v; want %q", c.name, h, err, c.want)
 		}

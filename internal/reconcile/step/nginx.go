@@ -36,9 +36,9 @@ done`
 
 // shareAddresses lets a load balancer bind the same addresses as one of another kind that root started, such as HAProxy. Linux allows
 // that only if the sockets have the same owner, which chown can change.
-func (s Run) shareAddresses(ctx context.Context, e Env, have model.Host) error {
-	at := e.Goal.Layout
-	for _, v := range s.Set {
+func shareAddresses(ctx context.Context, e Env, r Request) error {
+	at, have := e.Goal.Layout, e.Have.At(e.ID())
+	for _, v := range r.Set {
 		if !slices.Contains(model.LocalLBs, v) {
 			continue
 		}

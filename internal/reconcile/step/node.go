@@ -107,7 +107,7 @@ func (s DeleteNode) Effect(c *model.Cluster) {
 func (s DeleteNode) Interim(*model.Cluster) {}
 
 func (s ConfigureNode) Do(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}

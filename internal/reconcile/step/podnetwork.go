@@ -24,9 +24,10 @@ func (Run) podNetworkReady(c model.Cluster, h model.Host) error {
 }
 
 // dropTunnel deletes the VXLAN link of a host that moves, because the link keeps its local address. The pod network then creates a new one.
-func (s Run) dropTunnel(ctx context.Context, e Env, have *model.Host) (err error) {
+func dropTunnel(ctx context.Context, e Env, r Request) (err error) {
 	const v = model.PodNetwork
-	if have.Move.Active() && slices.Contains(s.Set, v) && !model.Same(have.Components[v].Running, s.Want.Components[v].Running) {
+	have := e.Have.At(e.ID())
+	if have.Move.Active() && slices.Contains(r.Set, v) && !model.Same(have.Components[v].Running, r.Want.Components[v].Running) {
 		_, err = sh(ctx, e, "delete "+component.TunnelLink, `ip link delete "$1" 2>/dev/null || true`, component.TunnelLink)
 	}
 	return err

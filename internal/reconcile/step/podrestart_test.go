@@ -23,7 +23,7 @@ func recording() (Env, *[]string) {
 		*scripts = append(*scripts, strings.Join(c.Args, " ")+string(stdin))
 		return hosttest.Framed(stdin, "output", "")
 	})
-	g := &goal.Goal{Layout: layout.Kubeadm(), File: &spec.Cluster{}}
+	g := &goal.Goal{Layout: layout.Kubeadm(), File: &spec.Cluster{}, Hosts: map[model.HostID]*goal.Host{"cp1": {}}}
 	return Env{Host: h, Have: model.New("t"), Goal: g, Keep: func(string, string) {}}, scripts
 }
 
@@ -35,11 +35,11 @@ func indexOf(scripts []string, text string) int {
 func TestGateIsAwaitedAfterTheKubeletStarts(t *testing.T) {
 	e, scripts := recording()
 	api := []model.Component{model.APIServer}
-	s := Run{on: onHost("cp1", &model.Host{}), Set: api, anew: api}
-	if err := s.writeManifest(t.Context(), e, host.File{Path: "/kube-apiserver.yaml", Mode: 0o600}, true); err != nil {
+	r := Request{Want: &model.Host{}, Set: api, Pods: api}
+	if err := writeManifest(t.Context(), e, r, host.File{Path: "/kube-apiserver.yaml", Mode: 0o600}, true); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.restartWithPods(t.Context(), e); err != nil {
+	if err := restartWithPods(t.Context(), e, r); err != nil {
 		t.Fatal(err)
 	}
 	if start := indexOf(*scripts, "start --no-block $UNIT_KUBELET"); start < 0 || indexOf(*scripts, "quorate-gate.service") <= start {
@@ -53,10 +53,11 @@ func TestGateIsAwaitedAfterTheRestartJob(t *testing.T) {
 	running := &model.Host{Reached: model.Is(true)}
 	running.Components[model.APIServer] = model.ComponentState{Pod: true, Running: model.Is("old")}
 	e.Have.Edit("cp1", func(h *model.Host) { *h = *running })
-	s := Run{on: onHost("cp1", running), Set: []model.Component{model.APIServer}}
+	r := Request{Want: running, Set: []model.Component{model.APIServer}}
 	pod := service.MadeService("kube-apiserver", service.AdoptedPods{StaticPods: service.Pods(e.Goal.Layout)}, service.Made{}, nil)
-	testenv.Check(t, s.writeManifest(t.Context(), e, host.File{Path: pod.Path(), Mode: 0o600}, true),
-		s.start(t.Context(), e, []service.Job{{Service: pod, Change: service.Restart}}))
+	e.Goal.Hosts["cp1"].Services[model.APIServer] = &pod
+	testenv.Check(t, writeManifest(t.Context(), e, r, host.File{Path: pod.Path(), Mode: 0o600}, true),
+		startJobs(t.Context(), e, r))
 	if job := indexOf(*scripts, "changed_since"); job < 0 || indexOf(*scripts, "quorate-gate.service") <= job {
 		t.Errorf("scripts: %q", *scripts)
 	}
@@ -67,13 +68,15 @@ func TestPodsThatChangeWithTheKubeletStartOnce(t *testing.T) {
 	e, scripts := recording()
 	want := &model.Host{}
 	want.Components[model.Scheduler].Pod = true
-	s := Run{on: onHost("cp1", want), Set: []model.Component{model.Kubelet, model.Scheduler}, anew: []model.Component{model.Scheduler}}
-	if err := s.holdKubelet(t.Context(), e); err != nil || indexOf(*scripts, "systemctl stop $UNIT_KUBELET") < 0 {
+	r := Request{Want: want, Set: []model.Component{model.Kubelet, model.Scheduler}, Pods: []model.Component{model.Scheduler}}
+	if err := holdKubelet(t.Context(), e, r); err != nil || indexOf(*scripts, "systemctl stop $UNIT_KUBELET") < 0 {
 		t.Errorf("the kubelet was not stopped: %v", err)
 	}
 	pod := service.MadeService("kube-scheduler", service.Pods(e.Goal.Layout), service.Made{}, nil)
-	job := service.Job{Service: pod, Change: service.Restart}
-	if err := s.start(t.Context(), e, []service.Job{job, job}); err != nil || indexOf(*scripts, "changed_since") >= 0 {
+	for _, v := range r.Set {
+		e.Goal.Hosts["cp1"].Services[v], want.Components[v].Running = &pod, model.Is("new")
+	}
+	if err := startJobs(t.Context(), e, r); err != nil || indexOf(*scripts, "changed_since") >= 0 {
 		t.Errorf("%v; scripts: %q", err, *scripts)
 	}
 }

@@ -58,7 +58,7 @@ func withKubelet(have, want *model.Host) []model.Component {
 
 // podsSettled requires static pods to be up to date before their kubelet changes minor version, unless they change with it. A stopped
 // kubelet does not wait for them, because they need it.
-func (o on) podsSettled(h *model.Host) error {
+func podsSettled(o on, h *model.Host) error {
 	if !precond.ChangesMinor(h, o.Want, model.Kubelet) || !h.Runs(model.Kubelet) {
 		return nil
 	}
@@ -94,22 +94,22 @@ const holdKubeletScript = `systemctl stop quorate-hold.timer 2>/dev/null || true
 systemd-run -q --collect --unit=quorate-hold --on-active=60 --timer-property=AccuracySec=1s systemctl start $UNIT_KUBELET
 systemctl stop $UNIT_KUBELET`
 
-// holdKubelet runs it before the step changes a manifest.
-func (s Run) holdKubelet(ctx context.Context, e Env) (err error) {
-	if len(s.anew) > 0 && slices.ContainsFunc(s.Set, func(v model.Component) bool { return s.Want.Components[v].Pod }) {
-		_, err = sh(ctx, e, "pause the kubelet", e.Goal.LayoutOn(s.ID).Script(holdKubeletScript))
+// holdKubelet stops the kubelet before a manifest changes, if its pods are about to restart with it.
+func holdKubelet(ctx context.Context, e Env, r Request) (err error) {
+	if len(r.Pods) > 0 && slices.ContainsFunc(r.Set, func(v model.Component) bool { return r.Want.Components[v].Pod }) {
+		_, err = sh(ctx, e, "pause the kubelet", e.Goal.LayoutOn(e.ID()).Script(holdKubeletScript))
 	}
 	return err
 }
 
 // hastenKubelet saves a running kubelet's retry delay for the static pods whose manifests the step is about to change.
-func (s Run) hastenKubelet(ctx context.Context, e Env) (err error) {
-	have, at := e.Have.At(s.ID), e.Goal.LayoutOn(s.ID)
-	changing := lists.Where(s.Set, func(v model.Component) bool {
+func hastenKubelet(ctx context.Context, e Env, r Request) (err error) {
+	have, at := e.Have.At(e.ID()), e.Goal.LayoutOn(e.ID())
+	changing := lists.Where(r.Set, func(v model.Component) bool {
 		is := have.Components[v]
-		return is.Pod && is.Disk.Not("") && !model.Same(is.Disk, s.Want.Components[v].Disk)
+		return is.Pod && is.Disk.Not("") && !model.Same(is.Disk, r.Want.Components[v].Disk)
 	})
-	if len(changing) > 0 && len(s.anew) == 0 {
+	if len(changing) > 0 && len(r.Pods) == 0 {
 		_, err = sh(ctx, e, "watch the old static pods", service.Pods(at).RetryWhenTerminated(), lists.Map(changing, at.Unit)...)
 	}
 	return err
@@ -117,21 +117,17 @@ func (s Run) hastenKubelet(ctx context.Context, e Env) (err error) {
 
 // restartWithPods restarts the kubelet together with its static pods, and stops clients before their servers. It completes even if
 // quorate is killed.
-func (s Run) restartWithPods(ctx context.Context, e Env) error {
-	at := e.Goal.LayoutOn(s.ID)
+func restartWithPods(ctx context.Context, e Env, r Request) error {
+	if len(r.Pods) == 0 {
+		return nil
+	}
+	at := e.Goal.LayoutOn(e.ID())
 	var names []string
-	for _, v := range slices.Backward(s.anew) {
+	for _, v := range slices.Backward(r.Pods) {
 		names = append(names, at.Unit(v))
 	}
-	gated := e.Goal.Layout.Origins.AdoptedKubeadm() && s.Set[0] == model.Etcd &&
-		e.Have.At(s.ID).Components[model.Etcd].Running == model.OlderKeys()
-	if gated {
-		if err := s.gatePod(ctx, e); err != nil {
-			return err
-		}
-	}
 	_, err := shDetached(ctx, e, "stop the static pods", "static-pods", at.Script(anewScript), names...)
-	if err == nil && (gated || s.Set[0] == model.APIServer) {
+	if err == nil && r.Set[0] == model.APIServer {
 		err = awaitGate(ctx, e)
 	}
 	return err

@@ -125,7 +125,7 @@ const namesScript = `grep -q '^# BEGIN quorate' /etc/hosts || rm -f $AT_NAMES_HO
 systemctl daemon-reload`
 
 func (s System) Do(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}
@@ -150,13 +150,13 @@ func (s System) enter(ctx context.Context, e Env, h *goal.Host, more []host.File
 
 // names writes only the host names and the marker files, on an adopted host.
 func (s System) names(ctx context.Context, e Env, h *goal.Host) error {
-	_, err := s.enter(ctx, e, h, s.marks(e))
+	_, err := s.enter(ctx, e, h, marks(e))
 	return err
 }
 
 // settings applies all system settings.
 func (s System) settings(ctx context.Context, e Env, h *goal.Host) error {
-	carried, err := s.carried(ctx, e, h)
+	carried, err := filesToJoin(ctx, e, h)
 	if err != nil {
 		return err
 	}
@@ -167,7 +167,7 @@ func (s System) settings(ctx context.Context, e Env, h *goal.Host) error {
 	if err := s.restartProxy(ctx, e, old, h.System.HostsBlock); err != nil {
 		return err
 	}
-	s.brought(e, carried)
+	reportCopied(e, carried)
 	// modprobe may fail for a module that is built in, or was loaded by a container's host. What matters is that its sysctls exist.
 	_, err = sh(ctx, e, "apply the kernel settings", e.Goal.Layout.Script(settingsScript),
 		slices.Concat(h.System.Modules, slices.Sorted(maps.Keys(h.System.Sysctls)))...)
@@ -175,7 +175,7 @@ func (s System) settings(ctx context.Context, e Env, h *goal.Host) error {
 }
 
 func (s Binaries) Do(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}
@@ -231,7 +231,7 @@ const linkScript = `while [ $# -gt 0 ]; do
 done`
 
 func (s Images) Do(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}

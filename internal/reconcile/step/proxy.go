@@ -14,19 +14,19 @@ import (
 var proxyScript string
 
 // updateProxy sets the desired API servers in a worker's adopted proxy, and reloads it without dropping a connection.
-func (s Run) updateProxy(ctx context.Context, e Env) error {
+func updateProxy(ctx context.Context, e Env, r Request) error {
 	at := e.Goal.Layout
 	config := at.Nginx.Config
 	old, err := e.Host.ReadFile(ctx, config)
 	if err != nil {
 		return fmt.Errorf("read the configuration of the worker's proxy (spec.adopted.paths.loadBalancer): %w", err)
 	}
-	text, err := s.led(e, string(old))
+	text, err := led(e, r, string(old))
 	if err != nil {
 		return host.Errorf(e.Host.Name(), "%s: %w; change its servers manually and reload the proxy, then apply again", config, err)
 	}
-	if have := e.Have.Hosts[s.ID]; !have.Runs(model.Nginx) {
-		e.Say("%s: its proxy does not listen on port %s; quorate does not start it, and waits for its kubelet or systemd to do so", s.ID,
+	if have := e.Have.Hosts[e.ID()]; !have.Runs(model.Nginx) {
+		e.Say("%s: its proxy does not listen on port %s; quorate does not start it, and waits for its kubelet or systemd to do so", e.ID(),
 			at.APIServer.Port)
 	}
 	if text == string(old) {

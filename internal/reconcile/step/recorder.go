@@ -44,7 +44,7 @@ func (s InstallRecorder) Need(c model.Cluster) error {
 	if c.Hosts[s.ID].Agent != s.Want.Agent {
 		return errors.New("its maintenance timer must be installed first")
 	}
-	return s.canBackUp(c)
+	return canBackUp(s.on, c)
 }
 
 func (s InstallRecorder) Effect(c *model.Cluster) {
@@ -68,7 +68,7 @@ journalctl -qu "$unit" -n 5 -o cat >&2
 exit 1`
 
 func (s InstallRecorder) Do(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}

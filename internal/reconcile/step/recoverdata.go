@@ -49,13 +49,13 @@ func (s StageData) Effect(c *model.Cluster) {
 func (s StageData) Interim(*model.Cluster) {}
 
 func (s StageData) Do(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}
 	r := e.Recovery
 	args := []string{r.ID, h.Node.Name, e.Goal.Layout.Etcd.PeerURL(h.Node.Address), r.Token, strconv.FormatInt(r.Bump, 10)}
-	if _, installed := h.Binaries[e.Goal.Layout.Binary("etcdutl")]; s.firstMember(e) && !installed {
+	if _, installed := h.Binaries[e.Goal.Layout.Binary("etcdutl")]; firstMember(e) && !installed {
 		if err := linkEtcdTools(ctx, e); err != nil {
 			return err
 		}

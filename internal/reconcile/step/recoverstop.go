@@ -59,7 +59,7 @@ func (s StopControlPlane) Do(ctx context.Context, e Env) error {
 func stopServices(ctx context.Context, e Env, services []model.Component) error {
 	var names []string
 	for _, v := range services {
-		if h := e.Have.Hosts[model.HostID(e.Host.Name())]; precond.MayRun(&h, v) || !h.Components[v].Disk.Is("") {
+		if h := e.Have.Hosts[e.ID()]; precond.MayRun(&h, v) || !h.Components[v].Disk.Is("") {
 			names = append(names, e.Goal.Layout.Unit(v))
 		}
 	}

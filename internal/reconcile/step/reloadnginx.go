@@ -12,7 +12,7 @@ import (
 
 // reloadWith validates and installs a new configuration for the host's nginx. The same script reloads it, so that a lost connection
 // cannot separate the two.
-func (s Run) reloadWith(ctx context.Context, e Env, text string) error {
+func reloadWith(ctx context.Context, e Env, text string) error {
 	at := e.Goal.Layout
 	unit, config := at.Service(model.Nginx), at.Nginx.Config
 	u, err := readUnit(ctx, e.Host, unit, model.Nginx)

@@ -109,8 +109,8 @@ echo "$k"`, append([]string{at, e.Goal.Layout.Own.Kept}, units...)...)
 
 // rejoin issues a new client certificate for a kubelet that rotates its own, but has let it expire. It does nothing if the certificate is
 // embedded in the kubeconfig.
-func (s Run) rejoin(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
+func rejoin(ctx context.Context, e Env) error {
+	h, err := e.Desired(e.ID())
 	if err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func (s Run) rejoin(ctx context.Context, e Env) error {
 	if rotates, err := sh(ctx, e, "check the kubelet's certificate", `[ ! -L "$1" ] || echo yes`, current); err != nil || rotates == "" {
 		return err
 	}
-	files, err := s.firstCertificate(ctx, e, h)
+	files, err := firstCertificate(ctx, e, h)
 	if err != nil {
 		return err
 	}

@@ -63,12 +63,12 @@ while [ $# -gt 0 ]; do
 done
 systemctl daemon-reload`
 
-// replace installs the desired version of an adopted component and its tools, at the path that its unit uses. The running process is not
+// replaceBinary installs the desired version of an adopted component and its tools, at the path that its unit uses. The running process is not
 // affected.
-func (s Run) replace(ctx context.Context, e Env, v model.Component) error {
-	shall := s.Want.Components[v].Version
-	staged := slices.ContainsFunc(e.Goal.Host(s.ID).Spares, func(f artifact.File) bool { return f.Name == v.String() })
-	if !staged || shall == "" || shall == e.Have.Hosts[s.ID].Components[v].Version {
+func replaceBinary(ctx context.Context, e Env, r Request, v model.Component) error {
+	shall := r.Want.Components[v].Version
+	staged := slices.ContainsFunc(e.Goal.Host(e.ID()).Spares, func(f artifact.File) bool { return f.Name == v.String() })
+	if !staged || shall == "" || shall == e.Have.Hosts[e.ID()].Components[v].Version {
 		return nil
 	}
 	unit, err := readUnit(ctx, e.Host, e.Goal.Layout.Service(v), v)

@@ -15,11 +15,11 @@ import (
 // A new host usually gets its configuration files from another host, and kubeadm's configuration from the API. In a restore onto
 // new hosts, the backup takes the place of both.
 
-// carried returns the configuration files that a host needs before it joins.
-func (o on) carried(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
+// filesToJoin returns the configuration files that a host needs before it joins.
+func filesToJoin(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
 	r := e.Goal.Recovery
-	if r == nil || !slices.Contains(r.NewHosts, string(o.ID)) {
-		return o.volumes(ctx, e, h)
+	if r == nil || !slices.Contains(r.NewHosts, string(e.ID())) {
+		return volumeFiles(ctx, e, h)
 	}
 	config := r.Kubeadm
 	if config == nil { // a resumed restore does not read the snapshot again

@@ -45,7 +45,7 @@ func runsPods(have model.Cluster, at on) (out []plan.Step) {
 	}
 	for _, v := range []model.Component{model.Containerd, model.Kubelet} {
 		if at.Want.Components[v].Disk.Not("") && !fits(&h, at.Want, v) {
-			out = append(out, at.running(have, &h, []model.Component{v}))
+			out = append(out, newRun(at, have, &h, []model.Component{v}))
 		}
 	}
 	return out
@@ -132,7 +132,7 @@ func (s RestoreKeys) Need(c model.Cluster) error {
 	if !c.Hosts[s.ID].Etcd.Bootstrapped.Is(true) {
 		return errors.New("it is not marked as part of an existing cluster yet")
 	}
-	return cmp.Or(s.chosen(c), s.canJoin(c))
+	return cmp.Or(s.chosen(c), canJoin(s.on, c))
 }
 
 func (s RestoreKeys) Effect(c *model.Cluster) {

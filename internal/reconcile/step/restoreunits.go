@@ -21,39 +21,39 @@ import (
 // An adopted unit is usually cloned from another host. In a restore onto new hosts it is cloned from the backup, and its binaries
 // are quorate's own.
 
-// restoring reports whether the step's host is one of the new hosts of an unfinished restore.
-func (o on) restoring(e Env) bool {
+// beingRestored reports whether the step's host is one of the new hosts of an unfinished restore.
+func beingRestored(e Env) bool {
 	return slices.ContainsFunc(e.Have.Critical(), func(id model.HostID) bool {
-		return e.Have.Hosts[id].Etcd.Recovery.Chosen.NewHosts.Has(o.ID)
+		return e.Have.Hosts[id].Etcd.Recovery.Chosen.NewHosts.Has(e.ID())
 	})
 }
 
 // firstMember reports whether the step's host is a new one on which a restore starts etcd. There is no other member to clone.
-func (o on) firstMember(e Env) bool {
-	return slices.Contains(e.Recovery.NewHosts, string(o.ID)) && e.Have.Hosts[o.ID].Components[model.Etcd].Disk.Is("")
+func firstMember(e Env) bool {
+	return slices.Contains(e.Recovery.NewHosts, string(e.ID())) && e.Have.Hosts[e.ID()].Components[model.Etcd].Disk.Is("")
 }
 
 // fromBackup reports whether the step's host gets a component from the backup. Once an etcd member runs, the others are cloned
 // from that.
-func (o on) fromBackup(e Env, v model.Component) bool {
+func fromBackup(e Env, v model.Component) bool {
 	_, saved := e.Goal.SavedHost(v)
 	_, member := precond.Anyone(e.Have, func(h model.Host) bool { return h.Runs(model.Etcd) })
-	return saved && o.restoring(e) && (v != model.Etcd || !member || o.firstMember(e))
+	return saved && beingRestored(e) && (v != model.Etcd || !member || firstMember(e))
 }
 
 // savedOriginal returns a unit in the backup, as the original to clone for the new host.
-func (o on) savedOriginal(e Env, v model.Component) (original, error) {
+func savedOriginal(e Env, v model.Component) (original, error) {
 	from, _ := e.Goal.SavedHost(v)
 	u, err := unitOf(from, e.Goal.Layout.Service(v), v)
 	if err != nil {
 		return original{}, err
 	}
 	tree := from.Select(needs(e, v, u.Unit))
-	pair := o.pairWith(e, goal.Pair(from, e.Goal.Host(o.ID).Node).From)
+	pair := pairWith(e, goal.Pair(from, e.Goal.Host(e.ID()).Node).From)
 	if v == model.Nginx {
 		at := e.Goal.Layout.Nginx
 		if f, saved := tree.Files[at.Config]; saved && !distributions(u.Binary()) {
-			f.Text = clone.WithStreamModule(f.Text, component.LoadStream(e.Goal.Host(o.ID).Inputs))
+			f.Text = clone.WithStreamModule(f.Text, component.LoadStream(e.Goal.Host(e.ID()).Inputs))
 			tree.Files[at.Config] = f
 		}
 	}
@@ -67,8 +67,8 @@ func distributions(binary string) bool {
 
 // installSaved installs binaries where a saved unit expects them, and returns their paths. It also creates the unit's directories,
 // because staging etcd's data would make their parents accessible only to root.
-func (o on) installSaved(ctx context.Context, e Env, v model.Component) ([]string, error) {
-	from, err := o.savedOriginal(e, v)
+func installSaved(ctx context.Context, e Env, v model.Component) ([]string, error) {
+	from, err := savedOriginal(e, v)
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func (o on) installSaved(ctx context.Context, e Env, v model.Component) ([]strin
 			paths = append(paths, path.Join(e.Goal.Layout.CNI.Others[0], name))
 		}
 	}
-	binaries := lists.Map(paths, func(p string) artifact.File { return e.Goal.Host(o.ID).Built.Binary(path.Base(p)) })
+	binaries := lists.Map(paths, func(p string) artifact.File { return e.Goal.Host(e.ID()).Built.Binary(path.Base(p)) })
 	if _, err := place(ctx, e, binaries); err != nil {
 		return nil, err
 	}

@@ -163,7 +163,7 @@ func runOn(have *model.Host, at on, c model.Cluster, awaitsKubeadm bool) (out []
 			ready = append(ready, later...)
 		}
 		if len(ready) > 0 {
-			s := at.running(c, have, ready)
+			s := newRun(at, c, have, ready)
 			s.awaitsKubeadm = awaitsKubeadm
 			out = append(out, s)
 		}

@@ -34,8 +34,8 @@ type Run struct {
 	kubelet model.Known[string]
 }
 
-// running returns the step Run for some components, given the host's current state.
-func (o on) running(c model.Cluster, have *model.Host, set []model.Component) Run {
+// newRun returns the step Run for some components, given the host's current state.
+func newRun(o on, c model.Cluster, have *model.Host, set []model.Component) Run {
 	s := Run{on: o, Set: set, verb: verbOf(have, o.Want, set), why: why(have, o.Want, set), rolls: rolls(have, o.Want, set),
 		moves: moves(have, o.Want, set), anew: podsAnew(have, o.Want, set), kubelet: have.Components[model.Kubelet].Running}
 	beginsUpgrade := func(v model.Component) bool { return precond.BeginsUpgrade(c, have, o.Want, v) }
@@ -161,7 +161,7 @@ func (s Run) Need(c model.Cluster) error {
 		if !table[v].uncertified && !model.Same(h.Certs, s.Want.Certs) {
 			return errors.New("its certificates have not been issued yet")
 		}
-		if err := cmp.Or(s.moved(c, &h, v), s.inTurn(c, &h, v)); err != nil {
+		if err := cmp.Or(s.moved(c, &h, v), inTurn(s.on, c, &h, v)); err != nil {
 			return err
 		}
 		is, want := h.Components[v], s.Want.Components[v]

@@ -11,8 +11,6 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
-	"quorate.dev/quorate/internal/reconcile/goal"
-	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -40,148 +38,90 @@ func (s Run) Do(ctx context.Context, e Env) error {
 		return err
 	}
 	defer s.drainMember(ctx, e)()
-	// How a component is written depends on its origin.
-	units, rendered := s, s
-	units.Set, rendered.Set = nil, nil
-	for _, v := range s.Set {
-		switch {
-		case e.Goal.Layout.Origins.Cloned(v):
-			units.Set = append(units.Set, v)
-		case v == model.Nginx && e.Goal.Host(s.ID).Inputs.Proxy == component.AdoptedProxy:
-			if err := s.updateProxy(ctx, e); err != nil {
-				return err
-			}
-		case e.Goal.Layout.Origins.AdoptedKubeadm() && s.onlyRereads(e, v):
-			if err := s.restartFoundPod(ctx, e, v); err != nil {
-				return err
-			}
-		default:
-			rendered.Set = append(rendered.Set, v)
-		}
-	}
-	if err := units.editUnits(ctx, e); err != nil || len(rendered.Set) == 0 {
-		return err
-	}
-	return rendered.render(ctx, e)
+	return applyRequest(ctx, e, s.request(e.Have.At(s.ID)))
 }
 
-// render validates the files in a staging directory and installs them. It then starts, restarts or reloads each service as needed,
-// without waiting for it.
-func (s Run) render(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
-	if err != nil {
-		return err
-	}
-	var services []*service.Service
-	for _, v := range s.Set {
-		if h.Services[v] == nil {
-			return fmt.Errorf("according to the file, %s does not run %s", s.ID, v)
-		}
-		services = append(services, h.Services[v])
-	}
-	// Validating a service that reloads needs its copies. None of them is of a file that this step writes.
+// request tells the drivers what the step has planned.
+func (s Run) request(have *model.Host) Request {
+	restarts := lists.Where(s.Set, func(v model.Component) bool { return turns(have, s.Want, v) })
+	return Request{Want: s.Want, Set: s.Set, Conflicts: halted(have, s.Want, s.Set), Restarts: restarts, Pods: s.anew}
+}
+
+// renderUnits writes the files of units. It then starts, restarts or reloads each as needed, without waiting for it.
+func renderUnits(ctx context.Context, e Env, r Request) error {
+	return InOrder(ctx, e, r, installFiles, setOverridesAside, shareAddresses, dropTunnel, restartWithPods, startJobs)
+}
+
+// installFiles validates the rendered files in a staging directory, stops the conflicting components, and installs the files and binaries.
+func installFiles(ctx context.Context, e Env, r Request) error {
+	h, services := e.Goal.Host(e.ID()), r.services(e)
+	// Validating a service that reloads needs its copies. None of them is of a file that is written here.
 	reload := lists.Where(services, func(svc *service.Service) bool { return svc.Reload })
 	if err := service.MakeCopies(ctx, e.Host, reload); err != nil {
 		return err
 	}
-	if err := s.verify(ctx, e, services); err != nil {
+	if err := verify(ctx, e, services); err != nil {
 		return err
 	}
-	files, err := s.once(ctx, e, h)
-	if err != nil {
-		return err
+	var files []host.File
+	for _, v := range r.Set {
+		more, err := firstStartFiles(ctx, e, v)
+		if err != nil {
+			return err
+		}
+		files = append(files, more...)
 	}
 	for _, svc := range services {
 		files = append(files, svc.Rendered()...)
 	}
-	have := e.Have.Hosts[s.ID]
-	if err := stopServices(ctx, e, halted(&have, s.Want, s.Set)); err != nil {
+	if err := stopServices(ctx, e, r.Conflicts); err != nil {
 		return fmt.Errorf("stop conflicting services: %w", err)
 	}
-	if err := s.movePrograms(ctx, e, h, &have); err != nil {
+	if err := movePrograms(ctx, e, r); err != nil {
 		return err
 	}
-	// Before the units are written, because nothing would propose this step again after that.
-	if err := service.AdjustOOMScores(ctx, e.Host, h.Inputs.Layout, s.outdated(&have, services)); err != nil {
+	// Before the units are written, because nothing would propose the step again after that.
+	running := Request{Set: lists.Where(r.Outdated(e), e.Have.At(e.ID()).Runs)}
+	if err := service.AdjustOOMScores(ctx, e.Host, h.Inputs.Layout, running.services(e)); err != nil {
 		return err
 	}
 	if err := write(ctx, e, files); err != nil {
 		return err
 	}
-	if err := service.MakeCopies(ctx, e.Host, lists.Without(services, reload)); err != nil {
-		return err
-	}
-	if err := s.holdKubelet(ctx, e); err != nil {
-		return err
-	}
-	if err := s.hastenKubelet(ctx, e); err != nil {
-		return err
-	}
-	if err := s.makePods(ctx, e, h, services); err != nil {
-		return err
-	}
-	if err := s.setOverridesAside(ctx, e, services); err != nil {
-		return err
-	}
-	if err := s.shareAddresses(ctx, e, have); err != nil {
-		return err
-	}
-	if err := s.dropTunnel(ctx, e, &have); err != nil {
-		return err
-	}
-	return s.start(ctx, e, s.jobs(&have, services))
+	return service.MakeCopies(ctx, e.Host, lists.Without(services, reload))
 }
 
-// start runs the jobs. If static pods restart with the first one, it restarts them together.
-func (s Run) start(ctx context.Context, e Env, jobs []service.Job) error {
-	if len(s.anew) > 0 {
-		if err := s.restartWithPods(ctx, e); err != nil {
-			return err
+// startJobs starts, restarts or reloads the components whose files are written, except for those that restartWithPods has restarted.
+func startJobs(ctx context.Context, e Env, r Request) error {
+	have := e.Have.At(e.ID())
+	var jobs []service.Job
+	for i, svc := range r.services(e) {
+		v := r.Set[i]
+		running := have.Components[v].Running
+		action := svc.After(running.Not(""), model.Same(running, r.Want.Components[v].Running))
+		switch {
+		case len(r.Pods) > 0 && (i == 0 || r.Want.Components[v].Pod):
+			action = service.Keep
+		case slices.Contains(r.Restarts, v):
+			action = service.Restart
+		case action == service.Restart && running.Is(""):
+			action = service.Start
 		}
-		for i, v := range s.Set {
-			if i == 0 || s.Want.Components[v].Pod {
-				jobs[i].Change = service.Keep
-			}
-		}
+		jobs = append(jobs, service.Job{Service: *svc, Change: action})
 	}
 	err := service.Apply(ctx, e.Host, jobs)
 	// Wait only now: the job would take an API server that has already started with its new manifest for the old one, and stop it.
-	if api := model.APIServer; err == nil && slices.Contains(s.Set, api) && s.Want.Components[api].Pod && e.Have.At(s.ID).Runs(api) {
+	if api := model.APIServer; err == nil && slices.Contains(r.Set, api) && r.Want.Components[api].Pod && have.Runs(api) {
 		return awaitGate(ctx, e)
 	}
 	return err
 }
 
-// jobs returns the action that each service needs once its files are written.
-func (s Run) jobs(have *model.Host, services []*service.Service) (out []service.Job) {
-	for i, v := range s.Set {
-		running := have.Components[v].Running
-		change := services[i].After(running.Not(""), model.Same(running, s.Want.Components[v].Running))
-		if change == service.Restart && running.Is("") {
-			change = service.Start
-		}
-		if turns(have, s.Want, v) {
-			change = service.Restart
-		}
-		out = append(out, service.Job{Service: *services[i], Change: change})
-	}
-	return out
-}
-
-// outdated returns the running services whose files differ from the desired ones.
-func (s Run) outdated(have *model.Host, services []*service.Service) (out []*service.Service) {
-	for i, v := range s.Set {
-		if have.Runs(v) && !model.Same(have.Components[v].Disk, s.Want.Components[v].Disk) {
-			out = append(out, services[i])
-		}
-	}
-	return out
-}
-
 // setOverridesAside moves aside the drop-ins of services that are crash looping. If a service works with its drop-ins, they are the
 // user's choice.
-func (s Run) setOverridesAside(ctx context.Context, e Env, services []*service.Service) error {
-	for i, v := range s.Set {
+func setOverridesAside(ctx context.Context, e Env, r Request) error {
+	services := r.services(e)
+	for i, v := range r.Set {
 		if !e.CrashLooping(v) {
 			continue
 		}
@@ -190,7 +130,7 @@ func (s Run) setOverridesAside(ctx context.Context, e Env, services []*service.S
 			return err
 		}
 		for _, m := range moved {
-			e.Say("%s: %s fails to run with the drop-in %s, which is moved aside", s.ID, v, m.From)
+			e.Say("%s: %s fails to run with the drop-in %s, which is moved aside", e.ID(), v, m.From)
 			e.Keep(m.From, m.To)
 		}
 	}
@@ -198,7 +138,7 @@ func (s Run) setOverridesAside(ctx context.Context, e Env, services []*service.S
 }
 
 // verify validates the files with the real binaries, in a staging directory.
-func (s Run) verify(ctx context.Context, e Env, services []*service.Service) error {
+func verify(ctx context.Context, e Env, services []*service.Service) error {
 	var staged []host.File
 	var checks [][]string
 	dir := path.Join(e.Goal.Layout.Own.Stage, services[0].Name)
@@ -252,20 +192,15 @@ func join(checks [][]string) [][]string {
 	return out
 }
 
-// once returns the files that the services need only for their first start.
-func (s Run) once(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
-	var out []host.File
-	for _, v := range s.Set {
-		if table[v].once == nil {
-			continue
-		}
-		files, err := table[v].once(s, ctx, e, h)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, files...)
+// firstStartFiles returns the files that a component needs only for its first start.
+func firstStartFiles(ctx context.Context, e Env, v model.Component) ([]host.File, error) {
+	switch h := e.Goal.Host(e.ID()); v {
+	case model.Etcd:
+		return bootstrapFile(ctx, e, h)
+	case model.Kubelet:
+		return firstCertificate(ctx, e, h)
 	}
-	return out, nil
+	return nil, nil
 }
 
 // Diagnose collects the host's diagnostics for services that do not come up.
@@ -276,7 +211,7 @@ func (s Run) Diagnose(ctx context.Context, e Env) string {
 }
 
 func (s Run) eachDiagnosis(ctx context.Context, e Env, use func(model.Component, string)) {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return
 	}

@@ -21,7 +21,7 @@ func TestVerify(t *testing.T) {
 		h.Handle(hosttest.Frames(map[string]string{"output": ""}), "sh")
 		h.Handle(func(context.Context, host.Cmd, []byte) (host.Result, error) { return host.Result{}, failure }, "nginx")
 		services := []*service.Service{{Name: "nginx", Verify: [][]string{{"nginx", "-t"}}}}
-		if err := (Run{}).verify(t.Context(), Env{Host: h, Goal: &goal.Goal{}}, services); err == nil || !strings.HasPrefix(err.Error(), want) {
+		if err := verify(t.Context(), Env{Host: h, Goal: &goal.Goal{}}, services); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

@@ -235,7 +235,7 @@ func supersededIDs(c model.Cluster) (all model.Set[string]) {
 
 // learned requires the list of superseded clusters on a host that joins or moves old data aside, so that such data cannot be mistaken for
 // the live cluster's.
-func (o on) learned(c model.Cluster) error {
+func learned(o on, c model.Cluster) error {
 	if !supersededIDs(c).Without(c.Hosts[o.ID].Etcd.Superseded).IsEmpty() {
 		return errors.New("it has not yet recorded which etcd clusters are superseded")
 	}

@@ -92,11 +92,11 @@ func (s InstallAgent) Need(c model.Cluster) error {
 			return fmt.Errorf("the API server on %s does not run %s yet", id, s.kubernetes)
 		}
 	}
-	return s.canBackUp(c)
+	return canBackUp(s.on, c)
 }
 
 // canBackUp returns nil once a run of the timer on the host would back up a working cluster.
-func (o on) canBackUp(c model.Cluster) error {
+func canBackUp(o on, c model.Cluster) error {
 	switch h := c.Hosts[o.ID]; {
 	case o.Want.Roles.Has(model.EtcdHost) && (!h.Runs(model.Etcd) || !h.Etcd.Member.Is(model.Voter)):
 		return errors.New("its etcd member is not a running voter yet")
@@ -117,7 +117,7 @@ func (s InstallAgent) Interim(c *model.Cluster) {
 }
 
 func (s InstallAgent) Do(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}

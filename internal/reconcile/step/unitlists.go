@@ -46,12 +46,12 @@ func (s Run) listsMembers(c model.Cluster, h model.Host) error {
 }
 
 // editLists updates the lists of hosts in a component's unit.
-func (s Run) editLists(ctx context.Context, e Env, v model.Component) error {
+func editLists(ctx context.Context, e Env, r Request, v model.Component) error {
 	u, err := readUnit(ctx, e.Host, e.Goal.Layout.Service(v), v)
 	if err != nil {
 		return err
 	}
-	to, err := s.withLists(ctx, e, v, u.Unit)
+	to, err := withLists(ctx, e, r, v, u.Unit)
 	if err != nil {
 		return host.Errorf(e.Host.Name(), "%w; then apply again", err)
 	}
@@ -63,11 +63,11 @@ func (s Run) editLists(ctx context.Context, e Env, v model.Component) error {
 }
 
 // withLists returns the unit with the desired hosts in its flags, and with the flags that a rotation needs.
-func (s Run) withLists(ctx context.Context, e Env, v model.Component, u edit.Unit) (edit.Unit, error) {
+func withLists(ctx context.Context, e Env, r Request, v model.Component, u edit.Unit) (edit.Unit, error) {
 	switch v {
 	case model.APIServer:
 		const flag = "etcd-servers"
-		servers := s.etcdServers(e, u.Flags().List(flag))
+		servers := etcdServers(e, r, u.Flags().List(flag))
 		if len(servers) == 0 {
 			return u, fmt.Errorf("--%s of %s would be empty: add a remaining host to it", flag, e.Goal.Layout.Service(v))
 		}
@@ -75,11 +75,11 @@ func (s Run) withLists(ctx context.Context, e Env, v model.Component, u edit.Uni
 		if err != nil {
 			return u, err
 		}
-		return withEncryption(e, s.ID, u)
+		return withEncryption(e, e.ID(), u)
 	case model.Etcd:
-		return s.withInitialCluster(ctx, e, u)
+		return withInitialCluster(ctx, e, r, u)
 	case model.ControllerManager:
-		ca, in := e.Goal.Layout.PKI.CA, e.Goal.Host(s.ID).Inputs
+		ca, in := e.Goal.Layout.PKI.CA, e.Goal.Host(e.ID()).Inputs
 		if is := path.Clean(u.Flags().One(component.SigningFlag)); in.CARotated && (is == ca.Cert || is == ca.Key) {
 			return u.Set(component.SigningFlag, in.SigningCert())
 		}
@@ -88,13 +88,13 @@ func (s Run) withLists(ctx context.Context, e Env, v model.Component, u edit.Uni
 }
 
 // etcdServers returns the etcd URLs that an API server should use, given those that it uses now. Unknown URLs are preserved.
-func (s Run) etcdServers(e Env, asks []string) (out []string) {
-	wants := s.Want.EtcdVia.Or(model.Route{})
+func etcdServers(e Env, r Request, asks []string) (out []string) {
+	wants := r.Want.EtcdVia.Or(model.Route{})
 	var has []model.HostID
 	for _, server := range lists.Map(asks, e.Goal.Readdressed) {
 		id := e.At(server)
 		if inspect.Loopback(etcd.HostOf(server)) {
-			id = s.ID
+			id = e.ID()
 		}
 		if known := e.Goal.Hosts[id] != nil; e.leaving(server) || known && wants.Kind == model.EachDirectly && !wants.Backends.Has(id) {
 			continue
@@ -111,12 +111,12 @@ func (s Run) etcdServers(e Env, asks []string) (out []string) {
 
 // withInitialCluster returns etcd's unit with the desired --initial-cluster. For a joining member, that must list exactly the existing
 // members.
-func (s Run) withInitialCluster(ctx context.Context, e Env, u edit.Unit) (edit.Unit, error) {
+func withInitialCluster(ctx context.Context, e Env, r Request, u edit.Unit) (edit.Unit, error) {
 	const flag = "initial-cluster"
-	if s.firstMember(e) {
-		return u.SetList(flag, u.Flags().One("name")+"="+e.Goal.Layout.Etcd.PeerURL(s.Want.Address))
+	if firstMember(e) {
+		return u.SetList(flag, u.Flags().One("name")+"="+e.Goal.Layout.Etcd.PeerURL(r.Want.Address))
 	}
-	joins := !e.Have.Hosts[s.ID].Etcd.Data.Is(true)
+	joins := !e.Have.Hosts[e.ID()].Etcd.Data.Is(true)
 	var left []string
 	var has []model.HostID
 	for _, member := range lists.Map(u.Flags().List(flag), e.Goal.Readdressed) {
@@ -145,7 +145,7 @@ func (s Run) withInitialCluster(ctx context.Context, e Env, u edit.Unit) (edit.U
 	for _, m := range list {
 		for _, url := range m.PeerURLs {
 			id := e.At(url)
-			if name := cmp.Or(m.Name, u.Flags().One("name")); !slices.Contains(has, id) && (m.Name != "" || id == s.ID) {
+			if name := cmp.Or(m.Name, u.Flags().One("name")); !slices.Contains(has, id) && (m.Name != "" || id == e.ID()) {
 				left = append(left, name+"="+url)
 			}
 		}
@@ -157,21 +157,21 @@ func (s Run) withInitialCluster(ctx context.Context, e Env, u edit.Unit) (edit.U
 }
 
 // leadDoor updates the API servers in an adopted nginx, and reloads it.
-func (s Run) leadDoor(ctx context.Context, e Env) error {
+func leadDoor(ctx context.Context, e Env, r Request) error {
 	config := e.Goal.Layout.Nginx.Config
 	old, err := e.Host.ReadFile(ctx, config)
 	if err != nil {
 		return err
 	}
-	text, err := s.led(e, string(old))
+	text, err := led(e, r, string(old))
 	if err != nil {
 		return host.Errorf(e.Host.Name(), "%s: %w; change its servers manually and reload it, then apply again", config, err)
 	}
-	return s.reloadWith(ctx, e, text)
+	return reloadWith(ctx, e, text)
 }
 
 // led returns a load balancer's configuration with the desired API servers.
-func (s Run) led(e Env, text string) (string, error) {
+func led(e Env, r Request, text string) (string, error) {
 	b, err := edit.ReadBalancer(e.Goal.Readdressed(text))
 	for _, p := range b.Pools() {
 		var has []model.HostID
@@ -182,7 +182,7 @@ func (s Run) led(e Env, text string) (string, error) {
 			toAPI = toAPI || strings.HasSuffix(server.Address, ":"+e.Goal.Layout.APIServer.Port) &&
 				(e.leaving(server.Address) || h != nil && h.Node.ControlPlane)
 		}
-		for _, id := range s.Want.Backends.Or(model.HostSet{}).List() {
+		for _, id := range r.Want.Backends.Or(model.HostSet{}).List() {
 			if h := e.Goal.Hosts[id]; err == nil && toAPI && h != nil && !slices.Contains(has, id) {
 				at, _ := strings.CutPrefix(e.Goal.Layout.APIServer.URL(h.Node.Address), "https://")
 				b, err = b.Add(p.Name, string(id), at)

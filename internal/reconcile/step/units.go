@@ -15,45 +15,45 @@ import (
 
 const enableClone = `systemctl daemon-reload; [ "$(systemctl is-enabled "$1")" != disabled ] || systemctl enable -q "$1"`
 
-// editUnits is Do for adopted units. For an existing component, it changes only its binary and the lists of hosts in its files; on a new
-// host, it clones the component. It then starts, restarts or reloads it.
-func (s Run) editUnits(ctx context.Context, e Env) error {
-	have := e.Have.Hosts[s.ID]
-	for _, v := range s.Set {
+// editUnits changes only the binary of an existing component, and the lists of hosts in its files. On a new host, it clones the
+// component. It then starts, restarts or reloads it.
+func editUnits(ctx context.Context, e Env, r Request) error {
+	have := e.Have.Hosts[e.ID()]
+	for _, v := range r.Set {
 		joins := have.Components[v].Disk.Is("")
 		if joins {
-			if err := s.makeAlike(ctx, e, v); err != nil {
+			if err := makeAlike(ctx, e, r, v); err != nil {
 				return err
 			}
-		} else if e.Goal.Host(s.ID).Joins && !have.Runs(v) { // cloning may have been interrupted just after the unit was written
+		} else if e.Goal.Host(e.ID()).Joins && !have.Runs(v) { // cloning may have been interrupted just after the unit was written
 			if _, err := sh(ctx, e, "enable "+v.String(), enableClone, e.Goal.Layout.Service(v)); err != nil {
 				return err
 			}
 		}
-		err := s.replace(ctx, e, v)
+		err := replaceBinary(ctx, e, r, v)
 		switch runs := have.Runs(v); {
 		case err != nil:
 		case joins:
-			err = s.restart(ctx, e, v)
+			err = restartUnit(ctx, e, v)
 		case v == model.Nginx && runs:
-			err = s.leadDoor(ctx, e)
+			err = leadDoor(ctx, e, r)
 		case v == model.APIServer:
-			if err = s.editLists(ctx, e, v); err == nil {
-				err = s.gated(ctx, e, component.RestartGated(e.Goal.Layout))
+			if err = editLists(ctx, e, r, v); err == nil {
+				err = gated(ctx, e, component.RestartGated(e.Goal.Layout))
 			}
 		case v == model.Etcd && runs:
-			err = s.editMember(ctx, e, have.Components[v])
+			err = editMember(ctx, e, r, have.Components[v])
 		case v == model.Etcd && !have.Etcd.Data.Is(true), // with its old list, it might bootstrap a new cluster
-			v == model.ControllerManager && e.Goal.Host(s.ID).Inputs.CARotated:
-			if err = s.editLists(ctx, e, v); err == nil {
-				err = s.restart(ctx, e, v)
+			v == model.ControllerManager && e.Goal.Host(e.ID()).Inputs.CARotated:
+			if err = editLists(ctx, e, r, v); err == nil {
+				err = restartUnit(ctx, e, v)
 			}
 		case v == model.Kubelet && !e.Joined:
-			if err = s.rejoin(ctx, e); err == nil {
-				err = s.restart(ctx, e, v)
+			if err = rejoin(ctx, e); err == nil {
+				err = restartUnit(ctx, e, v)
 			}
 		default:
-			err = s.restart(ctx, e, v)
+			err = restartUnit(ctx, e, v)
 		}
 		if err != nil {
 			return err
@@ -63,29 +63,29 @@ func (s Run) editUnits(ctx context.Context, e Env) error {
 }
 
 // editMember restarts a running member for a new binary or CA, but not for a new --initial-cluster, which it reads only without data.
-func (s Run) editMember(ctx context.Context, e Env, is model.ComponentState) error {
-	if !model.Same(is.Disk, s.Want.Components[model.Etcd].Disk) {
-		if err := s.editLists(ctx, e, model.Etcd); err != nil {
+func editMember(ctx context.Context, e Env, r Request, is model.ComponentState) error {
+	if !model.Same(is.Disk, r.Want.Components[model.Etcd].Disk) {
+		if err := editLists(ctx, e, r, model.Etcd); err != nil {
 			return err
 		}
 	}
 	if is.Running.Is(service.OtherBinary) || is.Running == model.OlderKeys() {
-		return s.restart(ctx, e, model.Etcd)
+		return restartUnit(ctx, e, model.Etcd)
 	}
 	return nil
 }
 
-func (s Run) restart(ctx context.Context, e Env, v model.Component) error {
+func restartUnit(ctx context.Context, e Env, v model.Component) error {
 	_, err := sh(ctx, e, "restart "+v.String(), `systemctl reset-failed -q "$1" 2>/dev/null || true; systemctl restart --no-block "$1"`,
 		e.Goal.Layout.Service(v))
 	return err
 }
 
 // gated runs a script that keeps new connections away from the host's API server while others respond in its place.
-func (o on) gated(ctx context.Context, e Env, script string) error {
+func gated(ctx context.Context, e Env, script string) error {
 	said, err := host.Output(ctx, e.Host, host.Script{What: "restart the API server", Text: script, Unit: "restart-apiserver"})
 	if err == nil && said != "" {
-		e.Say("%s: %s", o.ID, said)
+		e.Say("%s: %s", e.ID(), said)
 	}
 	return err
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeadm"
@@ -42,7 +41,7 @@ func UploadCerts(ctx context.Context, e Env) (up Uploaded, err error) {
 			return up, err
 		}
 	}
-	of := e.Goal.Hosts[model.HostID(e.Host.Name())].Inputs
+	of := e.Goal.Hosts[e.ID()].Inputs
 	of.Patches = nil // these are for static pods
 	// Without the cluster's own configuration, kubeadm looks for the keys at its default paths, and uploads empty ones if they are not
 	// there.

@@ -12,7 +12,6 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
@@ -41,7 +40,7 @@ func Behind(have, want model.Cluster) model.Cluster {
 }
 
 // inTurn enforces the order in which components change version.
-func (o on) inTurn(c model.Cluster, h *model.Host, v model.Component) error {
+func inTurn(o on, c model.Cluster, h *model.Host, v model.Component) error {
 	if h.Spares != o.Want.Spares && h.Components[v].Version != o.Want.Components[v].Version {
 		return errors.New("its new binaries are not installed yet")
 	}
@@ -75,7 +74,7 @@ func (o on) inTurn(c model.Cluster, h *model.Host, v model.Component) error {
 		if o.DrainsFirst(c, h) {
 			return errors.New("its node must be drained first, when its turn comes")
 		}
-		return o.podsSettled(h)
+		return podsSettled(o, h)
 	}
 	return nil
 }
@@ -144,16 +143,17 @@ func (s Run) etcdSettled(ctx context.Context, e Env) error {
 }
 
 // movePrograms switches the symlinks of the step's components to the desired versions. Running processes are not affected.
-func (s Run) movePrograms(ctx context.Context, e Env, h *goal.Host, have *model.Host) error {
-	for _, v := range s.Set {
-		if err := s.replace(ctx, e, v); err != nil {
+func movePrograms(ctx context.Context, e Env, r Request) error {
+	h, have := e.Goal.Host(e.ID()), e.Have.At(e.ID())
+	for _, v := range r.Set {
+		if err := replaceBinary(ctx, e, r, v); err != nil {
 			return err
 		}
 	}
 	var args []string
 	links := e.Goal.Links(h)
 	for _, at := range slices.Sorted(maps.Keys(links)) {
-		if v, moves := h.MovedBy(path.Base(at)); moves && slices.Contains(s.Set, v) && have.Components[v].Disk.Is(service.OtherBinary) {
+		if v, moves := h.MovedBy(path.Base(at)); moves && slices.Contains(r.Set, v) && have.Components[v].Disk.Is(service.OtherBinary) {
 			args = append(args, at, links[at], "")
 		}
 	}

@@ -33,11 +33,11 @@ func (s Wake) Effect(c *model.Cluster) {
 func (s Wake) Interim(*model.Cluster) {}
 
 func (s Wake) Do(ctx context.Context, e Env) error {
-	h, err := s.goal(e)
+	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}
-	files, err := s.asRun().once(ctx, e, h)
+	files, err := firstCertificate(ctx, e, h)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,48 @@
+package step
+
+import (
+	"context"
+	"fmt"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// drivers has the driver of each method.
+var drivers = [goal.NumMethods]Func{
+	goal.EditProxy:  updateProxy,
+	goal.EditUnit:   editUnits,
+	goal.EditPod:    editPods,
+	goal.KubeadmPod: kubeadmPods,
+	goal.RenderUnit: renderUnits,
+}
+
+// applyRequest hands each component to the driver that the goal has chosen for it. It changes nothing if one has no driver.
+func applyRequest(ctx context.Context, e Env, r Request) error {
+	h, err := e.Desired(e.ID())
+	if err != nil {
+		return err
+	}
+	var sets [goal.NumMethods][]model.Component
+	for _, v := range r.Set {
+		method := h.Methods[v]
+		// A kubelet whose static pods are upgraded with it restarts only once, after their manifests have changed.
+		if pod, found := lists.Find(r.Set, func(v model.Component) bool { return r.Want.Components[v].Pod }); found && v == model.Kubelet {
+			method = h.Methods[pod]
+		}
+		if drivers[method] == nil {
+			return fmt.Errorf("according to the file, quorate does not manage %s on %s", v, e.ID())
+		}
+		sets[method] = append(sets[method], v)
+	}
+	for method, set := range sets {
+		if r.Set = set; len(set) == 0 {
+			continue
+		}
+		if err := drivers[method](ctx, e, r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
