@@ -31,7 +31,7 @@ import (
 	"quorate.dev/quorate/internal/ops/undo"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/goldentest"
 	"quorate.dev/quorate/internal/util/testenv"
 	"quorate.dev/quorate/internal/util/version"
@@ -203,9 +203,9 @@ func TestKeptLines(t *testing.T) {
 }
 
 // keptOf builds a list of backups from pairs of a host and a backup path.
-func keptOf(pairs ...string) (out []step.Kept) {
+func keptOf(pairs ...string) (out []remote.Kept) {
 	for i := 0; i < len(pairs); i += 2 {
-		out = append(out, step.Kept{Host: model.HostID(pairs[i]), Path: "p", At: pairs[i+1]})
+		out = append(out, remote.Kept{Host: model.HostID(pairs[i]), Path: "p", At: pairs[i+1]})
 	}
 	return out
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 // eventFlags adds --verbose to a command that changes hosts, and appends a note on its JSON output to the help for --output.
@@ -26,8 +26,8 @@ func isSet(cmd *cobra.Command, flag string) bool {
 }
 
 // keptLines returns a line for each host that tells where the files replaced by a run are backed up.
-func keptLines(kept []step.Kept) (out []string) {
-	by := map[model.HostID][]step.Kept{}
+func keptLines(kept []remote.Kept) (out []string) {
+	by := map[model.HostID][]remote.Kept{}
 	for _, k := range kept {
 		by[k.Host] = append(by[k.Host], k)
 	}
@@ -42,7 +42,7 @@ func keptLines(kept []step.Kept) (out []string) {
 }
 
 // commonDir returns the deepest directory that contains all backups.
-func commonDir(kept []step.Kept) string {
+func commonDir(kept []remote.Kept) string {
 	dir := path.Dir(kept[0].At)
 	for _, k := range kept[1:] {
 		for dir != "/" && dir != "." && !strings.HasPrefix(k.At, dir+"/") {

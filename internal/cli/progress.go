@@ -15,7 +15,7 @@ import (
 
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 // watcher follows a run. It shows the events (a live view on a terminal, plain lines elsewhere, or JSON lines on request), writes the
@@ -45,7 +45,7 @@ type watcher struct {
 type tally struct {
 	steps int
 	open  []string // steps that started but are not known to be done
-	kept  []step.Kept
+	kept  []remote.Kept
 }
 
 // close removes a step from the open ones.

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
@@ -90,7 +90,7 @@ func TestExplain(t *testing.T) {
 		want string
 	}{
 		{ended{engine.FailedError{Step: about, Err: errors.New("not caught up")},
-			tally{steps: 7, kept: []step.Kept{{Host: "cp2", Path: "/etc/hosts", At: "/k"}}}}, 1,
+			tally{steps: 7, kept: []remote.Kept{{Host: "cp2", Path: "/etc/hosts", At: "/k"}}}}, 1,
 			"cp2: promote etcd member: not caught up\nkept: completed steps: 7; cp2: backed up the old /etc/hosts to /k\nnext: " +
 				"fix the cause, then run quorate apply -f prod.yaml; completed steps are skipped\n"},
 		{ended{errStopped, tally{}}, 1, "stopped; anything already running on the hosts finishes on its own\nkept: nothing was changed\nnext: " +

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/reconcile/goal"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeadm"
 	"quorate.dev/quorate/internal/util/lists"
@@ -74,7 +74,7 @@ func (s Survey) hasFiles(ctx context.Context, id model.HostID, config []byte) er
 	if h.Node.ControlPlane {
 		sockets = files.KMSSockets(encryptionOf(s.ob))
 	}
-	absent, err := step.Absent(ctx, s.hosts[id], slices.Concat(saved.Lacks, sockets))
+	absent, err := remote.Absent(ctx, s.hosts[id], slices.Concat(saved.Lacks, sockets))
 	switch missing := lists.Without(absent, sockets); {
 	case err != nil:
 		return err

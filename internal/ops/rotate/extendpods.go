@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/util/wait"
 )
@@ -89,7 +90,7 @@ func (o oldTrust) finish(ctx context.Context) error {
 
 // published returns the pods that mount the CA, once their namespaces have the current certificate: a pod that restarts before then
 // would read the old one again.
-func published(ctx context.Context, env step.Env) ([]kubeapi.CAReader, error) {
+func published(ctx context.Context, env remote.Env) ([]kubeapi.CAReader, error) {
 	api, err := env.API(ctx)
 	if err != nil {
 		return nil, err

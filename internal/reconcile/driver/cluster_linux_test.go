@@ -3,20 +3,15 @@ package driver_test
 import (
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"path"
 	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/serializer"
-	"k8s.io/client-go/rest"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/client/etcd"
@@ -28,6 +23,8 @@ import (
 	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/remotetest"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/testenv"
@@ -38,7 +35,7 @@ const oldVersion = "v1.35.1"
 // cluster is a healthy cluster, in which a test makes one host differ from the goal.
 type cluster struct {
 	t             *testing.T
-	env           step.Env
+	env           remote.Env
 	id            model.HostID
 	have          model.Host
 	host, sibling *sandbox // sibling is cp2
@@ -53,7 +50,7 @@ func (c change) setUp(t *testing.T, log *recording) *cluster {
 	g := testenv.Must(goal.Build(in.File, in.Artifacts, map[model.HostID]goal.HostTraits{
 		"cp1": {APIServer: oldVersion}, "cp3": {NewMember: true}, "w1": {EndpointAt: []string{"127.0.0.1"}}}))
 	w := &cluster{t: t, id: c.on, have: g.Want.Hosts[c.on], host: newSandbox(t, string(c.on), log), sibling: newSandbox(t, "cp2", log)}
-	w.env = step.Env{Host: w.host, Goal: g, Have: g.Want.Clone(), Shared: new(pkitest.Keys(t)), Joined: true,
+	w.env = remote.Env{Host: w.host, Goal: g, Have: g.Want.Clone(), Shared: new(pkitest.Keys(t)), Joined: true,
 		Say: log.printf, Keep: func(path, at string) { log.printf("backed up %s to %s", path, at) },
 		CrashLooping: func(model.Component) bool { return false }, API: w.api,
 		Etcd: w.etcd,
@@ -163,16 +160,11 @@ func (members) MemberList(context.Context, ...clientv3.OpOption) (*clientv3.Memb
 }
 
 // api serves kubeadm's configuration.
-func (w *cluster) api(context.Context) (*kubeapi.Client, error) {
+func (w *cluster) api(ctx context.Context) (*kubeapi.Client, error) {
 	const config = "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\nkubernetesVersion: v1.36.3\n"
-	server := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, _ *http.Request) {
-		out.Header().Set("Content-Type", "application/json")
-		testenv.Check(w.t, json.NewEncoder(out).Encode(map[string]any{"data": map[string]string{"ClusterConfiguration": config}}))
-	}))
-	w.t.Cleanup(server.Close)
-	client, err := rest.UnversionedRESTClientFor(&rest.Config{Host: server.URL,
-		ContentConfig: rest.ContentConfig{NegotiatedSerializer: serializer.NewCodecFactory(runtime.NewScheme()).WithoutConversion()}})
-	return &kubeapi.Client{Rest: client}, err
+	return remotetest.FakeAPI(w.t, func(*http.Request) (int, any) {
+		return http.StatusOK, map[string]any{"data": map[string]string{"ClusterConfiguration": config}}
+	})(ctx)
 }
 
 func (w *cluster) definition(v model.Component) string {

@@ -6,13 +6,13 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 // await lets a service finish starting before its host is observed again, because observations would slow it down.
 func (r *running) await(ctx context.Context) {
 	a, can := r.step.(interface {
-		Await(context.Context, step.Env)
+		Await(context.Context, remote.Env)
 	})
 	if can {
 		a.Await(ctx, r.env)

@@ -21,6 +21,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/collect"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/util/seconds"
 )
@@ -273,7 +274,7 @@ func (f FailedError) Unwrap() error { return f.Err }
 func (f failures) note(about plan.About, err error) error {
 	key := about.Key()
 	f[key]++
-	if f[key] >= maxFailures || errors.Is(err, context.Canceled) || errors.Is(err, step.ErrHeld) || errors.As(err, new(finalError)) {
+	if f[key] >= maxFailures || errors.Is(err, context.Canceled) || errors.Is(err, remote.ErrHeld) || errors.As(err, new(finalError)) {
 		return FailedError{about, err}
 	}
 	return nil

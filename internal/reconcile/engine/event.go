@@ -6,7 +6,7 @@ import (
 	"quorate.dev/quorate/internal/client/traffic"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
@@ -34,7 +34,7 @@ type Event struct {
 	Step  *plan.About     `json:"step,omitempty"`
 	Took  seconds.Seconds `json:"tookSeconds,omitempty"`
 	Text  string          `json:"text,omitempty"`
-	Kept  *step.Kept      `json:"kept,omitempty"`      // for a Note about a replaced file
+	Kept  *remote.Kept    `json:"kept,omitempty"`      // for a Note about a replaced file
 	Done  int64           `json:"doneBytes,omitempty"` // for Progress: how much of Total is done
 	Total int64           `json:"totalBytes,omitempty"`
 	Lanes []traffic.Lane  `json:"lanes,omitempty"` // for Probed
@@ -45,7 +45,7 @@ type Event struct {
 
 // kept returns a note that a file was replaced, and where its backup is.
 func kept(host model.HostID, path, at string) Event {
-	k := step.Kept{Host: host, Path: path, At: at}
+	k := remote.Kept{Host: host, Path: path, At: at}
 	return Event{Kind: Note, Text: k.String(), Kept: &k}
 }
 

@@ -12,12 +12,13 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step"
 )
 
 type deed struct{ paper }
 
-func (deed) Do(context.Context, step.Env) error { return nil }
+func (deed) Do(context.Context, remote.Env) error { return nil }
 
 // A step that keeps being reverted fails the run instead of looping forever.
 func TestDoneAgainAndAgain(t *testing.T) {

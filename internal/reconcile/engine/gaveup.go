@@ -8,7 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -19,7 +19,7 @@ type gaveUp map[model.HostID]error
 // take gives up on a host instead of ending the run, if no other host depends on it: a worker must not hold up the control plane. It
 // reports whether it did.
 func (g gaveUp) take(have model.Cluster, about plan.About, fatal error) bool {
-	if fatal == nil || have.IsCritical(about.Host) || errors.Is(fatal, context.Canceled) || errors.Is(fatal, step.ErrHeld) {
+	if fatal == nil || have.IsCritical(about.Host) || errors.Is(fatal, context.Canceled) || errors.Is(fatal, remote.ErrHeld) {
 		return false
 	}
 	if _, known := have.Hosts[about.Host]; !known {

@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/collect"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step"
 )
 
@@ -37,12 +38,12 @@ const (
 // running is a step in progress. The fields that its goroutine writes are guarded by work.mu.
 type running struct {
 	step     step.Action
-	env      step.Env
+	env      remote.Env
 	about    plan.About
 	risk     plan.Risk // as assessed before it started
 	begun    time.Time
 	limit    time.Duration             // the timeout for Do
-	waits    atomic.Bool               // Do has returned step.ErrNotYet
+	waits    atomic.Bool               // Do has returned remote.ErrNotYet
 	drop     context.CancelCauseFunc   // cancels it with a cause
 	exits    [model.NumComponents]int  // the restart counts of the host's services before it started
 	looping  [model.NumComponents]bool // they were crash looping then, and may have exited again before the step changed them
@@ -144,7 +145,7 @@ func notServing(is, want model.Host) string {
 }
 
 type diagnoser interface {
-	Diagnose(context.Context, step.Env) string
+	Diagnose(context.Context, remote.Env) string
 }
 
 // explain adds the host's diagnostics to the step's error.
@@ -163,15 +164,15 @@ func (r *running) explain(ctx context.Context) {
 	}
 }
 
-func (e *Engine) env(ob *observe.Observation, id model.HostID) step.Env {
+func (e *Engine) env(ob *observe.Observation, id model.HostID) remote.Env {
 	f := ob.Facts[id]
 	recovery, _ := ob.RecoveryOn(id)
-	return step.Env{
+	return remote.Env{
 		Host: e.observer.Hosts[id], Goal: ob.Goal, Have: ob.Have, Files: f.Files, Shared: ob.Shared, Joined: ob.Joined(id),
 		CrashLooping: f.CrashLooping, Listed: ob.Etcd.Members, Past: ob.Past(), DataOf: f.DataOf, LivingEtcd: ob.LiveEtcd(),
 		Fence: ob.Fence(id), Recovery: recovery, Depot: &e.depot, KubeletCert: f.KubeletCert, Trusted: f.Trusted,
 		KubeletEmbedded: f.KubeletEmbedded, KubeletServing: f.KubeletServing, KubeVIPToReissue: f.KubeVIPToReissue(ob.Shared),
-		Drain: step.Draining{Until: time.Now().Add(e.DrainTime), Force: e.ForceDrain},
+		Drain: remote.Draining{Until: time.Now().Add(e.DrainTime), Force: e.ForceDrain},
 		Departed: func(ctx context.Context, c *kubeapi.Client) ([]kubeapi.Departed, error) {
 			return collect.Departed(ctx, c, ob.Goal.File)
 		},
@@ -215,4 +216,4 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) step.Env {
 }
 
 // Env returns the environment for work that belongs to no step and no host.
-func (e *Engine) Env(ob *observe.Observation) step.Env { return e.env(ob, "") }
+func (e *Engine) Env(ob *observe.Observation) remote.Env { return e.env(ob, "") }

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
@@ -62,7 +63,7 @@ type paperStep struct {
 	w *world
 }
 
-func (s paperStep) Do(ctx context.Context, _ step.Env) error { return s.w.do(ctx, s.Step) }
+func (s paperStep) Do(ctx context.Context, _ remote.Env) error { return s.w.do(ctx, s.Step) }
 
 func (w *world) do(ctx context.Context, s plan.Step) error {
 	a := s.About()
@@ -78,7 +79,7 @@ func (w *world) do(ctx context.Context, s plan.Step) error {
 		return errors.New("it fails there")
 	}
 	if a.Kind == "add-learner" && !w.whole() {
-		return step.ErrNotYet
+		return remote.ErrNotYet
 	}
 	if by := w.alone[a.Exclusive]; a.Exclusive != "" && by != "" {
 		w.wrong = append(w.wrong, fmt.Sprintf("%s beside %s", a.Key(), by))

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/node/host"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/plain"
 	"quorate.dev/quorate/internal/util/seconds"
@@ -39,7 +39,7 @@ type wait struct {
 	sent     time.Time     // when it last reported progress
 	advanced time.Time     // when a transfer or a starting server last made progress
 	loaded   int64         // Evidence.Loaded at that time
-	evidence step.Evidence
+	evidence remote.Evidence
 	changed  time.Time // when the evidence last changed
 }
 
@@ -51,12 +51,12 @@ func (w *wait) update(change func()) {
 
 func (w *wait) set(reason string) { w.update(func() { w.reason = reason }) }
 
-// notYet extracts the reason from an error that wraps step.ErrNotYet.
+// notYet extracts the reason from an error that wraps remote.ErrNotYet.
 func notYet(err error) string {
-	if err == step.ErrNotYet {
+	if err == remote.ErrNotYet {
 		return "the cluster is not ready for this step yet"
 	}
-	return strings.TrimPrefix(err.Error(), step.ErrNotYet.Error()+": ")
+	return strings.TrimPrefix(err.Error(), remote.ErrNotYet.Error()+": ")
 }
 
 // report emits Waiting events for a step until ctx ends.
@@ -85,7 +85,7 @@ func (e *Engine) report(ctx context.Context, r *running) {
 
 // collect gathers the evidence of a step that waits for its effect.
 func (r *running) collect(ctx context.Context) {
-	s, can := r.step.(step.Explainer)
+	s, can := r.step.(remote.Explainer)
 	if !can || r.applied().IsZero() {
 		return
 	}
@@ -141,7 +141,7 @@ func (r *running) giveUp(words, fields string) error {
 	return err
 }
 
-// do calls the step's Do, and retries while that returns step.ErrNotYet. Uploads and large databases extend its time limit.
+// do calls the step's Do, and retries while that returns remote.ErrNotYet. Uploads and large databases extend its time limit.
 func (e *Engine) do(ctx context.Context, r *running) error {
 	ctx, cancel := host.WithLimit(host.WithProgress(ctx, r.env.Progress), r.limit)
 	defer cancel()
@@ -151,7 +151,7 @@ func (e *Engine) do(ctx context.Context, r *running) error {
 	for {
 		err := r.step.Do(ctx, r.env)
 		switch {
-		case errors.Is(err, step.ErrNotYet):
+		case errors.Is(err, remote.ErrNotYet):
 			early, since = err, cmp.Or(since, time.Now())
 		case early == nil || !errors.Is(err, context.DeadlineExceeded) || ctx.Err() == nil:
 			return err

@@ -13,13 +13,13 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 // stalling is a step whose effect never appears.
 type stalling struct {
 	do       func(context.Context) error
-	evidence step.Evidence
+	evidence remote.Evidence
 }
 
 func (stalling) About() plan.About {
@@ -30,8 +30,8 @@ func (stalling) Interim(*model.Cluster)   {}
 func (stalling) Effect(c *model.Cluster) {
 	c.Edit("cp1", func(h *model.Host) { h.Binaries = model.Is("never") })
 }
-func (s stalling) Do(ctx context.Context, _ step.Env) error                    { return s.do(ctx) }
-func (s stalling) Evidence(context.Context, step.Env, time.Time) step.Evidence { return s.evidence }
+func (s stalling) Do(ctx context.Context, _ remote.Env) error                      { return s.do(ctx) }
+func (s stalling) Evidence(context.Context, remote.Env, time.Time) remote.Evidence { return s.evidence }
 
 func TestNoSilentOrEndlessWait(t *testing.T) {
 	applied := func(context.Context) error { return nil }
@@ -42,10 +42,10 @@ func TestNoSilentOrEndlessWait(t *testing.T) {
 		within   time.Duration
 		says     string // while it waits, and in the error
 	}{
-		"stuck":      {stalling{applied, step.Evidence{Lines: lines, Stuck: errors.New("cannot start")}}, 1, 20 * time.Second, "FailedMount"},
-		"unchanging": {stalling{applied, step.Evidence{Lines: lines, Settled: true}}, 1, 4 * time.Minute, "FailedMount"},
-		"pulling":    {stalling{applied, step.Evidence{Lines: []string{"event: Pulling"}}}, 3, 10 * time.Minute, "Pulling"},
-		"too early": {stalling{do: func(context.Context) error { return fmt.Errorf("%w: pods remaining: a/b", step.ErrNotYet) }},
+		"stuck":      {stalling{applied, remote.Evidence{Lines: lines, Stuck: errors.New("cannot start")}}, 1, 20 * time.Second, "FailedMount"},
+		"unchanging": {stalling{applied, remote.Evidence{Lines: lines, Settled: true}}, 1, 4 * time.Minute, "FailedMount"},
+		"pulling":    {stalling{applied, remote.Evidence{Lines: []string{"event: Pulling"}}}, 3, 10 * time.Minute, "Pulling"},
+		"too early": {stalling{do: func(context.Context) error { return fmt.Errorf("%w: pods remaining: a/b", remote.ErrNotYet) }},
 			3, 10 * time.Minute, "pods remaining: a/b"},
 		"hanging": {stalling{do: func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }}, 3, 10 * time.Minute, ""},
 	} {
@@ -89,30 +89,30 @@ func TestUploadOutlastsTheStepLimit(t *testing.T) {
 // loading is a step whose evidence changes with the time since it started.
 type loading struct {
 	stalling
-	at func(ctx context.Context, seconds int64) step.Evidence
+	at func(ctx context.Context, seconds int64) remote.Evidence
 }
 
-func (l loading) Evidence(ctx context.Context, _ step.Env, since time.Time) step.Evidence {
+func (l loading) Evidence(ctx context.Context, _ remote.Env, since time.Time) remote.Evidence {
 	return l.at(ctx, int64(time.Since(since).Seconds()))
 }
 
 func TestWaitFollowsProgress(t *testing.T) {
 	const hour = 3600
-	transfer := func(done func(seconds int64) int64) func(context.Context, int64) step.Evidence {
-		return func(ctx context.Context, s int64) step.Evidence {
+	transfer := func(done func(seconds int64) int64) func(context.Context, int64) remote.Evidence {
+		return func(ctx context.Context, s int64) remote.Evidence {
 			host.ReportProgress(ctx, done(s), 2*hour)
-			return step.Evidence{}
+			return remote.Evidence{}
 		}
 	}
 	for name, c := range map[string]struct {
-		at     func(context.Context, int64) step.Evidence
+		at     func(context.Context, int64) remote.Evidence
 		lasts  time.Duration // until the last progress
 		events bool
 	}{
 		"transfer":    {transfer(func(s int64) int64 { return min(s, hour) }), time.Hour, true},
 		"starts over": {transfer(func(s int64) int64 { return s % 60 }), 45 * time.Second, true},
-		"loads":       {func(_ context.Context, s int64) step.Evidence { return step.Evidence{Loaded: min(s, hour) << 23} }, time.Hour, false},
-		"idle":        {func(_ context.Context, s int64) step.Evidence { return step.Evidence{Loaded: 1<<30 + s} }, 0, false},
+		"loads":       {func(_ context.Context, s int64) remote.Evidence { return remote.Evidence{Loaded: min(s, hour) << 23} }, time.Hour, false},
+		"idle":        {func(_ context.Context, s int64) remote.Evidence { return remote.Evidence{Loaded: 1<<30 + s} }, 0, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := loading{stalling{do: func(context.Context) error { return nil }}, c.at}
@@ -137,7 +137,7 @@ type logging struct {
 	log string
 }
 
-func (l logging) Diagnose(context.Context, step.Env) string { return l.log }
+func (l logging) Diagnose(context.Context, remote.Env) string { return l.log }
 
 func TestFullDiskIsNotRetried(t *testing.T) {
 	const full = `{"msg":"failed to create WAL","error":"no space left on device"}`

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
 )
@@ -108,7 +109,7 @@ func (s Addon) Effect(c *model.Cluster) {
 
 func (s Addon) Interim(*model.Cluster) {}
 
-func (s Addon) Do(ctx context.Context, e Env) error {
+func (s Addon) Do(ctx context.Context, e remote.Env) error {
 	c, err := e.API(ctx)
 	if err != nil {
 		return err
@@ -171,7 +172,7 @@ func (s RemoveAddon) Effect(c *model.Cluster) {
 // Interim implements plan.Step. The add-on's digest is removed last.
 func (s RemoveAddon) Interim(*model.Cluster) {}
 
-func (s RemoveAddon) Do(ctx context.Context, e Env) error {
+func (s RemoveAddon) Do(ctx context.Context, e remote.Env) error {
 	if s.Name != addon.AddonMetricsServer {
 		return fmt.Errorf("addon %s: quorate cannot remove it", s.Name)
 	}

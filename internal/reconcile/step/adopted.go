@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/render/kubeadm"
@@ -43,7 +44,7 @@ func (s PointKubelet) Need(c model.Cluster) error {
 			return errors.New("its load balancer has not loaded the endpoint's address yet")
 		}
 	}
-	if way := s.Want.Via.Or(model.Route{}); way.Kind == model.FixedServer && !way.Backends.Any(c.Serving()) {
+	if route := s.Want.Via.Or(model.Route{}); route.Kind == model.FixedServer && !route.Backends.Any(c.Serving()) {
 		return precond.NoAPI(c, " yet")
 	}
 	return s.EndpointWorks(c)
@@ -73,16 +74,16 @@ said=$(curl -qgsS --noproxy '*' -m 5 -o /dev/null --cacert $AT_CA_CERT "https://
 
 // tryEndpoint sends a request from the step's host, before a client there depends on the endpoint. A healthy load balancer does not prove
 // that it gets the connections: a pod's hostPort is only a NAT rule.
-func tryEndpoint(ctx context.Context, e Env) error {
-	failure, err := sh(ctx, e, "try the endpoint", e.Goal.Layout.Script(tryEndpointScript), e.Goal.Base.Endpoint())
+func tryEndpoint(ctx context.Context, e remote.Env) error {
+	failure, err := remote.Sh(ctx, e, "try the endpoint", e.Goal.Layout.Script(tryEndpointScript), e.Goal.Base.Endpoint())
 	if err == nil && failure != "" {
 		err = fmt.Errorf("%w: the endpoint does not route to an API server from this host (%s); check for a pod with that hostPort, and for "+
-			"firewall rules", ErrNotYet, failure)
+			"firewall rules", remote.ErrNotYet, failure)
 	}
 	return err
 }
 
-func (s PointKubelet) Do(ctx context.Context, e Env) error {
+func (s PointKubelet) Do(ctx context.Context, e remote.Env) error {
 	if err := tryEndpoint(ctx, e); err != nil {
 		return err
 	}
@@ -95,10 +96,10 @@ func (s PointKubelet) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", at, err)
 	}
-	if err := write(ctx, e, []host.File{{Path: at, Content: text, Mode: 0o600, Secret: true}}); err != nil {
+	if err := remote.Write(ctx, e, []host.File{{Path: at, Content: text, Mode: 0o600, Secret: true}}); err != nil {
 		return err
 	}
-	_, err = sh(ctx, e, "restart the kubelet", `systemctl restart "$1"`, e.Goal.Layout.Service(model.Kubelet))
+	_, err = remote.Sh(ctx, e, "restart the kubelet", `systemctl restart "$1"`, e.Goal.Layout.Service(model.Kubelet))
 	return err
 }
 
@@ -128,7 +129,7 @@ func (s EditAddon) otherEndpoint(c model.Cluster) error {
 }
 
 // retagProxy sets an adopted kube-proxy to the cluster's version.
-func retagProxy(ctx context.Context, e Env, c *kubeapi.Client) error {
+func retagProxy(ctx context.Context, e remote.Env, c *kubeapi.Client) error {
 	image, _, err := c.ProxyImage(ctx)
 	if err != nil || image == "" {
 		return err
@@ -137,7 +138,7 @@ func retagProxy(ctx context.Context, e Env, c *kubeapi.Client) error {
 }
 
 // upgradeDNS upgrades an adopted CoreDNS to the version that matches the cluster's.
-func upgradeDNS(ctx context.Context, e Env, c *kubeapi.Client) error {
+func upgradeDNS(ctx context.Context, e remote.Env, c *kubeapi.Client) error {
 	image := e.Goal.Base.ImageCoreDNS
 	is, err := c.FoundDNS(ctx)
 	if err != nil || !is.Behind(image) {
@@ -170,7 +171,7 @@ func editKubeadm(ctx context.Context, c *kubeapi.Client, change func(*kubeadm.Do
 
 // Do writes the file's settings into the adopted ConfigMaps, and leaves the rest of them unchanged. It does not recreate a deleted
 // ConfigMap.
-func (s EditAddon) Do(ctx context.Context, e Env) error {
+func (s EditAddon) Do(ctx context.Context, e remote.Env) error {
 	c, err := e.API(ctx)
 	if err != nil {
 		return err
@@ -205,7 +206,7 @@ func (s EditAddon) Do(ctx context.Context, e Env) error {
 			doc.SetEndpoint(strings.TrimPrefix(server, "https://"))
 		}
 		if e.Goal.Layout.Origins.EtcdBesidePods() {
-			doc.SetEtcdEndpoints(e.Goal.EtcdEndpoints(doc.EtcdEndpoints(), e.leaving))
+			doc.SetEtcdEndpoints(e.Goal.EtcdEndpoints(doc.EtcdEndpoints(), e.IsLeaving))
 		}
 		return nil
 	})

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/render/clone"
 	"quorate.dev/quorate/internal/util/lists"
@@ -20,13 +21,13 @@ import (
 
 // reissuedAsFound reports whether a certificate is reissued with its own names and lifetime. The client certificate for an adopted etcd
 // unit keeps its lifetime in a rotation, because kubeadm does not renew it.
-func reissuedAsFound(e Env, c pki.Cert) bool {
+func reissuedAsFound(e remote.Env, c pki.Cert) bool {
 	return c.OnlyEnd || c.KeepOwner && e.Shared.Replaced(e.Files[c.Path])
 }
 
 // adoptedCerts returns those certificates of a host, each with the path of its key. In a rotation, they include those that the
 // kubeconfigs of the kubelet and of kube-vip embed.
-func adoptedCerts(e Env, h *goal.Host) map[string]string {
+func adoptedCerts(e remote.Env, h *goal.Host) map[string]string {
 	certs := map[string]string{}
 	for _, c := range h.Certs {
 		if reissuedAsFound(e, c) {
@@ -61,7 +62,7 @@ func checkWorkerCerts(keys pki.Shared, h *goal.Host, found map[string]clone.File
 		own := slices.Contains([]string{"system:node:" + h.Node.Name, "system:kube-proxy"}, c.Subject.CommonName)
 		if !own || slices.ContainsFunc(c.Subject.Organization, func(group string) bool { return slices.Contains(admins, group) }) {
 			return fmt.Errorf("%w: %s on %s is from a CA that was dropped, and is not a certificate of that node or of kube-proxy (%q); "+
-				"replace it with one from the current CA, then apply again", ErrHeld, at, h.Node.Name, c.Subject)
+				"replace it with one from the current CA, then apply again", remote.ErrHeld, at, h.Node.Name, c.Subject)
 		}
 	}
 	return nil
@@ -72,7 +73,7 @@ const listPEMsScript = `find -H "$1" -maxdepth 1 -type f -size -64k -exec grep -
 // reissueEtcdClients reissues the other certificates in the directory of an adopted etcd unit's CA, when that is being replaced. etcdctl
 // and backup jobs use them, and installers copy them to other hosts. They are not observed, so this must precede the host's own
 // certificates: an interrupted step is then repeated.
-func reissueEtcdClients(ctx context.Context, e Env, h *goal.Host) error {
+func reissueEtcdClients(ctx context.Context, e remote.Env, h *goal.Host) error {
 	ca, at := e.Shared.EtcdCA, e.Goal.Layout.PKI
 	switches := slices.ContainsFunc(h.Certs, func(c pki.Cert) bool {
 		is, _ := pki.First(e.Files[c.Path]) // Replaced accepts nil
@@ -81,7 +82,7 @@ func reissueEtcdClients(ctx context.Context, e Env, h *goal.Host) error {
 	if !switches || !h.Node.ControlPlane && !h.Node.Etcd {
 		return nil
 	}
-	listed, err := sh(ctx, e, "list etcd's certificates", listPEMsScript, at.EtcdDir())
+	listed, err := remote.Sh(ctx, e, "list etcd's certificates", listPEMsScript, at.EtcdDir())
 	if err != nil {
 		return err
 	}
@@ -98,5 +99,5 @@ func reissueEtcdClients(ctx context.Context, e Env, h *goal.Host) error {
 	if err != nil {
 		return host.Errorf(e.Host.Name(), "%w", err)
 	}
-	return write(ctx, e, files)
+	return remote.Write(ctx, e, files)
 }

@@ -16,22 +16,15 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
-	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
 )
-
-// lingerScript kills an API server 5 s after it has closed its port. With kubeadm's settings, it would wait for watches, which never end,
-// until the kubelet kills it after half a minute.
-var lingerScript = service.Workloads + `for p in $(own_pids $UNIT_API_SERVER); do
-	! grep -qsa -e --shutdown- "/proc/$p/cmdline" || continue
-	systemd-run -q --no-block --collect -p RuntimeMaxSec=60 sh -c "while ss -Hltnp | grep -q pid=$p,; do sleep 0.2; done; sleep 5; kill -9 $p"
-done`
 
 const forceNew = "force-new-cluster"
 
 // amendFound edits an adopted manifest to match the goal: the current one, or one that was moved aside to stop or restart its pod.
 // It returns false if there is neither, and kubeadm then writes one.
-func amendFound(ctx context.Context, e Env, r Request, h *goal.Host, v model.Component, svc *service.Service) (bool, error) {
+func amendFound(ctx context.Context, e remote.Env, r Request, h *goal.Host, v model.Component, svc *service.Service) (bool, error) {
 	aside := path.Join(e.Goal.Layout.Own.Stopped, path.Base(svc.Path()))
 	text, err := e.Host.ReadFile(ctx, svc.Path())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -72,7 +65,7 @@ func amendFound(ctx context.Context, e Env, r Request, h *goal.Host, v model.Com
 	}
 	have := e.Have.At(e.ID())
 	if v == model.APIServer && have.Move.Begun && !have.Move.Gone && !have.Runs(v) {
-		if err := gatePod(ctx, e); err != nil {
+		if err := remote.GatePod(ctx, e); err != nil {
 			return false, err
 		}
 	}
@@ -86,41 +79,27 @@ func amendFound(ctx context.Context, e Env, r Request, h *goal.Host, v model.Com
 	if !e.Have.Hosts[e.ID()].Ready.Is(true) && len(r.Pods) == 0 {
 		again = e.Goal.Layout.Service(model.Kubelet)
 	}
-	_, err = sh(ctx, e, "restore the manifest", `rm -f "$1"; [ -z "$2" ] || { systemctl restart "$2"; sleep 1; }`, aside, again)
+	_, err = remote.Sh(ctx, e, "restore the manifest", `rm -f "$1"; [ -z "$2" ] || { systemctl restart "$2"; sleep 1; }`, aside, again)
 	return true, err
 }
 
 // writeManifest writes an adopted static pod's manifest. If that restarts an API server, new connections go to the others meanwhile,
-// and the caller must call awaitGate.
-func writeManifest(ctx context.Context, e Env, r Request, manifest host.File, restartsAPI bool) error {
+// and the caller must call AwaitGate.
+func writeManifest(ctx context.Context, e remote.Env, r Request, manifest host.File, restartsAPI bool) error {
 	if restartsAPI {
-		if err := gatePod(ctx, e); err != nil {
+		if err := remote.GatePod(ctx, e); err != nil {
 			return err
 		}
 	}
-	if err := write(ctx, e, []host.File{manifest}); err != nil || !restartsAPI || len(r.Pods) > 0 {
+	if err := remote.Write(ctx, e, []host.File{manifest}); err != nil || !restartsAPI || len(r.Pods) > 0 {
 		return err // restartWithPods stops the server, and waits for the gate
 	}
-	_, err := sh(ctx, e, "wait for the old API server to exit", e.Goal.Layout.Script(lingerScript))
-	return err
-}
-
-// gatePod sends new connections to the other API servers, if there are any, until the host's own has restarted.
-func gatePod(ctx context.Context, e Env) error {
-	if len(lists.Without(e.Have.Serving(), []model.HostID{e.ID()})) == 0 {
-		return nil
-	}
-	return gated(ctx, e, component.GatePod(e.Goal.Layout))
-}
-
-// awaitGate waits until a restarted API server gets connections again.
-func awaitGate(ctx context.Context, e Env) error {
-	_, err := host.Output(ctx, e.Host, host.Script{What: "wait until the restarted API server is ready", Text: component.AwaitGate})
+	_, err := remote.Sh(ctx, e, "wait for the old API server to exit", e.Goal.Layout.Script(remote.LingerScript))
 	return err
 }
 
 // setInitialCluster sets the initial cluster flags of a member without data.
-func setInitialCluster(ctx context.Context, e Env, h *goal.Host, pod edit.Pod) (edit.Pod, error) {
+func setInitialCluster(ctx context.Context, e remote.Env, h *goal.Host, pod edit.Pod) (edit.Pod, error) {
 	state, members, err := beginsWith(ctx, e, h)
 	if err != nil {
 		return pod, err
@@ -135,7 +114,7 @@ func setInitialCluster(ctx context.Context, e Env, h *goal.Host, pod edit.Pod) (
 }
 
 // editPods edits the manifests of adopted static pods, and restarts them. One that only has to reread its keys keeps its manifest.
-func editPods(ctx context.Context, e Env, r Request) error {
+func editPods(ctx context.Context, e remote.Env, r Request) error {
 	rereading := lists.Where(r.Set, func(v model.Component) bool { return onlyRereads(e, r, v) })
 	for _, v := range rereading {
 		if err := restartFoundPod(ctx, e, r, v); err != nil {
@@ -148,7 +127,7 @@ func editPods(ctx context.Context, e Env, r Request) error {
 	return InOrder(ctx, e, r, installFiles, holdKubelet, hastenKubelet, editManifests, setOverridesAside, restartGated, startJobs)
 }
 
-func editManifests(ctx context.Context, e Env, r Request) error {
+func editManifests(ctx context.Context, e remote.Env, r Request) error {
 	h := e.Goal.Host(e.ID())
 	for _, v := range r.Outdated(e) {
 		if !h.Services[v].IsPod() {
@@ -166,15 +145,15 @@ func editManifests(ctx context.Context, e Env, r Request) error {
 }
 
 // restartGated keeps new connections away from an API server that restarts because its etcd member has new keys.
-func restartGated(ctx context.Context, e Env, r Request) error {
+func restartGated(ctx context.Context, e remote.Env, r Request) error {
 	if len(r.Pods) == 0 || r.Set[0] != model.Etcd || e.Have.At(e.ID()).Components[model.Etcd].Running != model.OlderKeys() {
 		return restartWithPods(ctx, e, r)
 	}
-	if err := gatePod(ctx, e); err != nil {
+	if err := remote.GatePod(ctx, e); err != nil {
 		return err
 	}
 	if err := restartWithPods(ctx, e, r); err != nil {
 		return err
 	}
-	return awaitGate(ctx, e)
+	return remote.AwaitGate(ctx, e)
 }

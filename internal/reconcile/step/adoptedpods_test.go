@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 // An adopted manifest that quorate moved aside is restored unchanged, except for the flags in the file. If there is none, kubeadm writes
@@ -47,7 +48,7 @@ spec:
 				return hosttest.Framed(stdin, "output", "")
 			}, "sh")
 			svc := service.MadeService("kube-apiserver", service.AdoptedPods{StaticPods: service.Pods(at)}, service.Made{Flags: c.flags}, nil)
-			e := Env{Host: h, Goal: &goal.Goal{Layout: at}, Keep: func(string, string) {}}
+			e := remote.Env{Host: h, Goal: &goal.Goal{Layout: at}, Keep: func(string, string) {}}
 			done, err := amendFound(t.Context(), e, Request{}, nil, model.APIServer, &svc)
 			got, _ := h.ReadFile(t.Context(), there)
 			if err != nil || done != (c.want != "") || string(got) != c.want {
@@ -79,7 +80,7 @@ func comesBackFrom(t *testing.T, aside string) {
 	want.Components[model.APIServer].Disk = model.Is("as found")
 	r := Request{Want: want, Set: []model.Component{model.APIServer}}
 	at.Origins = model.AllOf(model.FoundPods)
-	e := Env{Host: h, Have: have, Goal: &goal.Goal{Layout: at, File: &spec.Cluster{}}, Keep: func(string, string) {}}
+	e := remote.Env{Host: h, Have: have, Goal: &goal.Goal{Layout: at, File: &spec.Cluster{}}, Keep: func(string, string) {}}
 	adopted := &goal.Host{Origin: model.FoundPods}
 	adopted.Services[model.APIServer] = &svc
 	e.Goal.Hosts = map[model.HostID]*goal.Host{"cp1": adopted}

@@ -46,12 +46,12 @@ func (s Run) apiReady(c model.Cluster, h model.Host) error {
 	if err := s.KeptOut(c); err != nil && !running {
 		return err
 	}
-	way := s.Want.EtcdVia.Or(model.Route{})
-	if way.Kind != model.EachDirectly {
-		return precond.BalancedReady(c, h, way)
+	route := s.Want.EtcdVia.Or(model.Route{})
+	if route.Kind != model.EachDirectly {
+		return precond.BalancedReady(c, h, route)
 	}
 	uses := h.EtcdServers()
-	for _, id := range way.Backends.List() {
+	for _, id := range route.Backends.List() {
 		e := c.Hosts[id]
 		if m, known := e.Etcd.Member.Get(); e.Up() && known && (m == model.Learner || m == model.NoMember) {
 			// A learner rejects requests, and the etcd client would keep retrying it.

@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/component"
 )
 
@@ -15,7 +16,7 @@ const awaitTime = 20 * time.Second
 
 // Await returns when the components that the step has started appear to serve, or after awaitTime, which is extended while a learner
 // receives data. It only avoids needless observations: the next observation decides whether the step is done.
-func (s Run) Await(ctx context.Context, e Env) {
+func (s Run) Await(ctx context.Context, e remote.Env) {
 	if e.Goal.Layout.Origins.Cloned(s.Set[0]) { // adopted processes may have any name, and require a client certificate
 		return
 	}

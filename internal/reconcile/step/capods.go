@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/wait"
 )
@@ -30,7 +31,7 @@ func PodNames(pods []kubeapi.CAReader, limit int) string {
 
 // restartPods returns once the pods may meet the new CA: none is left that was created before it, or the operator has accepted those. The
 // pods' own age shows what an interrupted run has left to do.
-func (r CARotation) restartPods(ctx context.Context, e Env) error {
+func (r CARotation) restartPods(ctx context.Context, e remote.Env) error {
 	api, err := e.API(ctx)
 	if err != nil {
 		return err
@@ -51,7 +52,7 @@ func (r CARotation) restartPods(ctx context.Context, e Env) error {
 		case roll.evicted > evicted:
 			evicted, progress = roll.evicted, time.Now()
 		case time.Since(progress) > patience:
-			return fmt.Errorf("%w: not all pods have restarted, because %s; resolve that, then rotate again", ErrHeld, waits)
+			return fmt.Errorf("%w: not all pods have restarted, because %s; resolve that, then rotate again", remote.ErrHeld, waits)
 		}
 		if !wait.Sleep(ctx, max(time.Second, 5*took)) {
 			return fmt.Errorf("%s: %w", waits, context.Cause(ctx))
@@ -60,7 +61,7 @@ func (r CARotation) restartPods(ctx context.Context, e Env) error {
 }
 
 // RestartOldPods evicts the pods that have a controller and are older than the current certificate of the Kubernetes CA.
-func RestartOldPods(ctx context.Context, e Env) error {
+func RestartOldPods(ctx context.Context, e remote.Env) error {
 	return CARotation{RestartPods: true, SkipPods: true}.restartPods(ctx, e)
 }
 
@@ -70,7 +71,7 @@ type podRoll struct {
 	api interface {
 		Evict(context.Context, kubeapi.Pod) (held string, err error)
 	}
-	env     Env
+	env     remote.Env
 	ready   map[string]int // for each owner with a pod being replaced, how many were ready before
 	evicted int
 }
@@ -83,7 +84,7 @@ func (r *podRoll) advance(ctx context.Context, pods []kubeapi.CAReader) (waits s
 		return "the controller manager has not published it in the namespace " + early[0].Namespace, nil
 	}
 	if len(stay) > 0 && !r.SkipPods {
-		return "", fmt.Errorf("%w: these pods may not trust the new CA: %s; re-create them, or rotate again with --skip-pods", ErrHeld,
+		return "", fmt.Errorf("%w: these pods may not trust the new CA: %s; re-create them, or rotate again with --skip-pods", remote.ErrHeld,
 			PodNames(stay, 10))
 	}
 	ready := map[string]int{}
@@ -120,7 +121,7 @@ func (r *podRoll) advance(ctx context.Context, pods []kubeapi.CAReader) (waits s
 // forgetOldRootCA deletes the pods' copies of the Kubernetes CA from restored data that is older than that CA, before any API server
 // starts. Otherwise the restored pods would start with a CA that no longer signs. They wait until the controller manager has created the
 // ConfigMaps again.
-func forgetOldRootCA(ctx context.Context, e Env, survivor model.HostID) error {
+func forgetOldRootCA(ctx context.Context, e remote.Env, survivor model.HostID) error {
 	if e.Shared == nil || e.Shared.CA.Generation() == 0 {
 		return nil
 	}

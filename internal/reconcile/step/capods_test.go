@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 // evictions records the evicted pods, and refuses those in the namespace "held".
@@ -33,8 +34,8 @@ func TestPodsRestartOneOfEachWorkloadAtATime(t *testing.T) {
 	off.Node, held.Namespace, early.Early = "w2", "held", true
 	var got evictions
 	roll := podRoll{CARotation: CARotation{RestartPods: true}, api: &got, ready: map[string]int{},
-		env: Env{Have: have, Say: func(string, ...any) {}}}
-	if _, err := roll.advance(t.Context(), []kubeapi.CAReader{a1, bare}); !errors.Is(err, ErrHeld) || len(got) > 0 {
+		env: remote.Env{Have: have, Say: func(string, ...any) {}}}
+	if _, err := roll.advance(t.Context(), []kubeapi.CAReader{a1, bare}); !errors.Is(err, remote.ErrHeld) || len(got) > 0 {
 		t.Fatalf("with a pod that has no controller: %v, evicted %v", err, got)
 	}
 	roll.SkipPods = true

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/wait"
@@ -77,14 +78,14 @@ func (s TakeCAs) Effect(c *model.Cluster) {
 // Interim implements plan.Step. Partly written files count as an earlier generation.
 func (s TakeCAs) Interim(*model.Cluster) {}
 
-func (s TakeCAs) Do(ctx context.Context, e Env) error {
+func (s TakeCAs) Do(ctx context.Context, e remote.Env) error {
 	if e.Shared == nil {
-		return errNoKeys
+		return remote.ErrNoKeys
 	}
 	return s.put(ctx, e, *e.Shared)
 }
 
-func (s TakeCAs) put(ctx context.Context, e Env, keys pki.Shared) error {
+func (s TakeCAs) put(ctx context.Context, e remote.Env, keys pki.Shared) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
@@ -117,21 +118,21 @@ func (s TakeCAs) put(ctx context.Context, e Env, keys pki.Shared) error {
 	if err := replaceCAFiles(ctx, e, all[:len(files)]); err != nil {
 		return err
 	}
-	if err := write(ctx, e, all[len(files):]); err != nil {
+	if err := remote.Write(ctx, e, all[len(files):]); err != nil {
 		return err
 	}
-	return refreshCopies(ctx, e, h)
+	return remote.RefreshCopies(ctx, e, h)
 }
 
 // replaceCAFiles writes a CA's files and keeps no backups: the new key file has everything from the old ones but a dropped key, which
 // must not remain on the host.
-func replaceCAFiles(ctx context.Context, e Env, files []host.File) error {
+func replaceCAFiles(ctx context.Context, e remote.Env, files []host.File) error {
 	_, err := e.Host.WriteFiles(ctx, lists.Map(files, func(f host.File) host.File { f.NoBackup = true; return f }))
 	return err
 }
 
 // updatedKubeconfigs returns the components' kubeconfigs that embed earlier certificates of the CA, with the current ones in their place.
-func updatedKubeconfigs(ctx context.Context, e Env, ca pki.Signer) (files []host.File, err error) {
+func updatedKubeconfigs(ctx context.Context, e remote.Env, ca pki.Signer) (files []host.File, err error) {
 	for at, bundle := range e.Trusted {
 		if !ca.Outdates(bundle) {
 			continue
@@ -182,9 +183,9 @@ func (s PublishCAs) Effect(c *model.Cluster) { c.Published.OldCAs = false }
 // Interim implements plan.Step. Each ConfigMap is written atomically.
 func (s PublishCAs) Interim(*model.Cluster) {}
 
-func (s PublishCAs) Do(ctx context.Context, e Env) error {
+func (s PublishCAs) Do(ctx context.Context, e remote.Env) error {
 	if e.Shared == nil {
-		return errNoKeys
+		return remote.ErrNoKeys
 	}
 	api, err := e.API(ctx)
 	if err != nil {

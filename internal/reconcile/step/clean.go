@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/component"
 )
 
@@ -68,10 +69,10 @@ func Sweep(ctx context.Context, h host.Host, at layout.Layout, cluster string, o
 // "data".
 func clean(ctx context.Context, h host.Host, at layout.Layout, cluster string, of model.Origin, mode string, mustGo ...string) (Swept,
 	error) {
-	said, err := host.Output(ctx, h, host.Script{What: mode, Text: cleanScript(at, of), Args: append([]string{cluster, mode}, mustGo...),
+	output, err := host.Output(ctx, h, host.Script{What: mode, Text: cleanScript(at, of), Args: append([]string{cluster, mode}, mustGo...),
 		Unit: cleanUnit, Data: []string{at.Etcd.Data}})
 	var out Swept
-	for _, l := range strings.Split(said, "\n") {
+	for _, l := range strings.Split(output, "\n") {
 		if place, ok := strings.CutPrefix(l, "kept "); ok {
 			out.Kept = place
 		} else if what, ok := strings.CutPrefix(l, "left "); ok {
@@ -87,9 +88,9 @@ func clean(ctx context.Context, h host.Host, at layout.Layout, cluster string, o
 }
 
 // Do implements Action. It stops the pods along with the services, or they would keep running while their replacements start.
-func (s Stop) Do(ctx context.Context, e Env) error { return cleanHost(ctx, e, "stop") }
+func (s Stop) Do(ctx context.Context, e remote.Env) error { return cleanHost(ctx, e, "stop") }
 
-func (s Clean) Do(ctx context.Context, e Env) error {
+func (s Clean) Do(ctx context.Context, e remote.Env) error {
 	if s.Keep {
 		return cleanHost(ctx, e, "clean")
 	}
@@ -100,7 +101,7 @@ func (s Clean) Do(ctx context.Context, e Env) error {
 	return cleanHost(ctx, e, "clean", mustGo...)
 }
 
-func cleanHost(ctx context.Context, e Env, mode string, mustGo ...string) error {
+func cleanHost(ctx context.Context, e remote.Env, mode string, mustGo ...string) error {
 	swept, err := clean(ctx, e.Host, e.Goal.Layout, e.Goal.Want.Name, e.Have.Hosts[e.ID()].Origin, mode, mustGo...)
 	switch {
 	case swept.Kept == "":

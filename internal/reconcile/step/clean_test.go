@@ -12,8 +12,6 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 )
 
-var _, _ Action = Stop{}, Clean{}
-
 // A cleanup runs the whole script as one named unit, and reports its backups even if it fails later.
 func TestSweep(t *testing.T) {
 	h := hosttest.New("cp1")

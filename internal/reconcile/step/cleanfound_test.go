@@ -44,19 +44,19 @@ die() { echo "$1" >&2; exit 1; }
 		cmd := exec.Command("sh", "-s", fmt.Sprintf("%x", sha256.Sum256([]byte(pem+"ca"))))
 		cmd.Stdin = strings.NewReader(script)
 		out, err := cmd.CombinedOutput()
-		said := string(out)
-		if err != nil || !strings.Contains(said, want) {
-			t.Fatalf("%v: %s", err, said)
+		output := string(out)
+		if err != nil || !strings.Contains(output, want) {
+			t.Fatalf("%v: %s", err, output)
 		}
 		for _, line := range []string{"left the static pod kube-vip.yaml", "/pki/oidc.key, a key that kubeadm did not make"} {
-			if (i == 0) != strings.Contains(said, line) {
-				t.Errorf("run %d: %q in\n%s", i, line, said)
+			if (i == 0) != strings.Contains(output, line) {
+				t.Errorf("run %d: %q in\n%s", i, line, output)
 			}
 		}
 		for _, line := range []string{"/kubernetes/extra, which kubeadm did not create; it contains private keys\n", "/log, which",
 			"/cni/10-x.conflist"} {
-			if !strings.Contains(said, line) {
-				t.Errorf("run %d: no %q in\n%s", i, line, said)
+			if !strings.Contains(output, line) {
+				t.Errorf("run %d: no %q in\n%s", i, line, output)
 			}
 		}
 	}

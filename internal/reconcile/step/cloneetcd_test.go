@@ -13,6 +13,8 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/sibling"
 )
 
 func TestClonedEtcdEnvironment(t *testing.T) {
@@ -35,14 +37,14 @@ func TestClonedEtcdEnvironment(t *testing.T) {
 		e.Goal.Hosts["cp1"].Node.Address = "10.0.0.11"
 		e.Goal.Hosts["cp2"] = &goal.Host{Node: topology.Node{Name: "cp2", Address: "10.0.0.12"}}
 		e.Listed = map[model.HostID]etcd.Member{"cp1": {Name: "etcd1"}, "cp2": {Name: "cp2"}, "cp3": {Name: c.member}}
-		u := foundUnit{program: "etcd", as: map[string]host.File{env: {Path: env}}, of: service.Written{
+		u := remote.Unit{BinaryName: "etcd", Attributes: map[string]host.File{env: {Path: env}}, Written: service.Written{
 			Files: []edit.File{{Path: "/u", Text: "[Service]\nEnvironmentFile=" + env + "\nExecStart=/bin/etcd\n"}},
 			Env:   []edit.File{{Path: env, Text: text("etcd1", "/srv/etcd", "10.0.0.11")}}}}
 		has := map[string][]byte{}
 		if c.onHost != "" {
 			has[env] = []byte(c.onHost)
 		}
-		files, err := unitAlike(t.Context(), e, r, model.Etcd, pairFrom(e, "cp1"), u, has)
+		files, err := unitAlike(t.Context(), e, r, model.Etcd, sibling.PairFrom(e, "cp1"), u, has)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}

@@ -8,12 +8,13 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/clone"
 )
 
 // assignPodCIDR gives a new host its own pod CIDR in a hand-written CNI configuration. The configuration of a pod network that runs as pods is
 // not copied, because those pods write it.
-func assignPodCIDR(ctx context.Context, e Env, pair clone.Pair, found map[string]clone.File, has map[string][]byte) error {
+func assignPodCIDR(ctx context.Context, e remote.Env, pair clone.Pair, found map[string]clone.File, has map[string][]byte) error {
 	at := e.Goal.Layout.CNI.Conf + "/"
 	for p, f := range found {
 		if !strings.HasPrefix(p, at) {
@@ -47,21 +48,21 @@ func assignPodCIDR(ctx context.Context, e Env, pair clone.Pair, found map[string
 
 // podCIDRs returns the pod CIDRs that other hosts have, and how many new hosts get theirs before this one, since several may join at once.
 // That number is -1 if a host could not be queried.
-func podCIDRs(ctx context.Context, e Env, folder string, of model.HostID) (taken []string, before int) {
-	silent := false
+func podCIDRs(ctx context.Context, e remote.Env, dir string, of model.HostID) (taken []string, before int) {
+	unresponsive := false
 	for _, id := range e.Goal.IDs() {
 		h := e.Goal.Hosts[id]
 		if h.Services[model.Containerd] == nil || id == of {
 			continue
 		}
 		if e.On(id) == nil {
-			silent = true
+			unresponsive = true
 			continue
 		}
 		a, err := host.Query(ctx, e.On(id), host.Script{What: "read the pod network", Text: `for f in "$1"*; do [ -f "$f" ] && { frame "$f"; cat "$f"; }; done
-frame x; frame_end`, Args: []string{folder}})
+frame x; frame_end`, Args: []string{dir}})
 		if err != nil {
-			silent = true
+			unresponsive = true
 			continue
 		}
 		has := false
@@ -75,7 +76,7 @@ frame x; frame_end`, Args: []string{folder}})
 			before++
 		}
 	}
-	if silent {
+	if unresponsive {
 		before = -1
 	}
 	return slices.Compact(slices.Sorted(slices.Values(taken))), before
@@ -86,7 +87,7 @@ const current = "-current.pem"
 
 // writeLinked writes files, with a symlink for each certificate that the kubelet rotates. The kubelet does not rotate a regular file
 // (client-go: fileStore.updateSymlink), so the node would be lost when it expired.
-func writeLinked(ctx context.Context, e Env, files []host.File) error {
+func writeLinked(ctx context.Context, e remote.Env, files []host.File) error {
 	var links []string
 	files = slices.Clone(files)
 	for i, f := range files {
@@ -94,10 +95,10 @@ func writeLinked(ctx context.Context, e Env, files []host.File) error {
 			files[i].Path, links = to+"-first.pem", append(links, f.Path)
 		}
 	}
-	if err := write(ctx, e, files); err != nil || len(links) == 0 {
+	if err := remote.Write(ctx, e, files); err != nil || len(links) == 0 {
 		return err
 	}
-	old, err := sh(ctx, e, "link the kubelet's certificates", `for l; do
+	old, err := remote.Sh(ctx, e, "link the kubelet's certificates", `for l; do
 	[ -L "$l" ] || [ ! -e "$l" ] || { mv -f "$l" "$l.old"; echo "$l"; }
 	ln -sfn "${l%`+current+`}-first.pem" "$l"
 done`, links...)
@@ -110,7 +111,7 @@ done`, links...)
 
 // copySandboxImage copies the pod sandbox image, for a host that may have no access to a registry. If the other host cannot provide it, the
 // runtime pulls it.
-func copySandboxImage(ctx context.Context, e Env, from host.Host) error {
+func copySandboxImage(ctx context.Context, e remote.Env, from host.Host) error {
 	// ctr is in the same directory as the runtime's binary.
 	const find = `p=$(systemctl show -p MainPID --value "$1"); d=$(readlink "/proc/$p/exe") || exit 0; PATH=${d%/*}:$PATH
 image=$(sed -nE "s/^ *sandbox(_image)? *= *['\"]([^'\"]+)['\"].*/\2/p" "$2" | head -n 1)
@@ -118,7 +119,7 @@ image=$(sed -nE "s/^ *sandbox(_image)? *= *['\"]([^'\"]+)['\"].*/\2/p" "$2" | he
 `
 	at := e.Goal.Layout
 	args := []string{at.Service(model.Containerd), at.Containerd.Config}
-	lacks, err := sh(ctx, e, "look for the sandbox image", find+`ctr -n k8s.io images ls -q | grep -qxF "$image" || echo "$image"`, args...)
+	lacks, err := remote.Sh(ctx, e, "look for the sandbox image", find+`ctr -n k8s.io images ls -q | grep -qxF "$image" || echo "$image"`, args...)
 	if err != nil || lacks == "" {
 		return nil
 	}

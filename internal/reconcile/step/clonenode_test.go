@@ -10,15 +10,17 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/remotetest"
 )
 
 // A kubelet rotates its certificate only if the path is a symlink.
 func TestCurrentIsALink(t *testing.T) {
 	dir := t.TempDir()
 	at := filepath.Join(dir, "kubelet-client-current.pem")
-	plant(t, dir, map[string]string{"kubelet-client-current.pem": "somebody's"})
+	remotetest.CreateFiles(t, dir, map[string]string{"kubelet-client-current.pem": "somebody's"})
 	h, kept := hosttest.Local("w2"), map[string]string{}
-	e := Env{Host: h, Keep: func(path, at string) { kept[path] = at }}
+	e := remote.Env{Host: h, Keep: func(path, at string) { kept[path] = at }}
 	for range 2 { // as after an interruption
 		if err := writeLinked(t.Context(), e, []host.File{{Path: at, Content: []byte("new")}, {Path: dir + "/ca.pem"}}); err != nil {
 			t.Fatal(err)
@@ -41,7 +43,7 @@ func TestSharesOfSilentHosts(t *testing.T) {
 	var services [model.NumComponents]*service.Service
 	services[model.Containerd] = &service.Service{}
 	hosts := map[model.HostID]*goal.Host{"w1": {Services: services}, "w2": {Services: services}}
-	e := Env{Goal: &goal.Goal{Want: model.New("t"), Hosts: hosts},
+	e := remote.Env{Goal: &goal.Goal{Want: model.New("t"), Hosts: hosts},
 		On: func(model.HostID) host.Host { return nil }}
 	for id := range e.Goal.Hosts {
 		e.Goal.Want.Put(id, model.Host{})

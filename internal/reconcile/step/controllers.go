@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 var (
@@ -53,15 +54,15 @@ echo restarted`
 // refreshControllers keeps a controller manager from living through two restarts of its API server in quick succession. It keeps its
 // lease during a short one, but its watches reconnect with a backoff that grows to a minute. It then misses the nodes' heartbeats, and
 // marks all nodes and their pods as not ready. One that is about to change is left alone, because a restart would apply that change.
-func (s Run) refreshControllers(ctx context.Context, e Env) error {
+func (s Run) refreshControllers(ctx context.Context, e remote.Env) error {
 	have := e.Have.Hosts[s.ID]
 	stops := slices.Contains(halted(&have, s.Want, s.Set), model.APIServer) ||
 		slices.Contains(s.Set, model.APIServer) && rolls(&have, s.Want, []model.Component{model.APIServer})
 	if !stops || s.Want.Components[model.ControllerManager].Pod || !fits(&have, s.Want, model.ControllerManager) {
 		return nil
 	}
-	said, err := sh(ctx, e, "check the controller manager", e.Goal.Layout.Script(refreshScript))
-	if said != "" {
+	output, err := remote.Sh(ctx, e, "check the controller manager", e.Goal.Layout.Script(refreshScript))
+	if output != "" {
 		e.Say("%s: restarted the controller manager first, so that it does not fall behind while its API server restarts again", s.ID)
 	}
 	return err

@@ -6,18 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
 // seenElsewhere returns what to destroy on a removed host, after verifying that a remaining host has a copy: the digests of the cluster's
 // keys, and "data" if its etcd data belongs to the live cluster and a snapshot was saved elsewhere. The data of any other cluster may be
 // the only copy of something.
-func (s Clean) seenElsewhere(ctx context.Context, e Env) (mustGo []string, err error) {
+func (s Clean) seenElsewhere(ctx context.Context, e remote.Env) (mustGo []string, err error) {
 	shared, at, err := s.readBack(ctx, e)
 	if err != nil {
 		return nil, fmt.Errorf("%s: its copies of the cluster's keys are destroyed only after another host's copies are verified, which "+
@@ -30,11 +30,11 @@ func (s Clean) seenElsewhere(ctx context.Context, e Env) (mustGo []string, err e
 	if e.DataOf == "" || e.DataOf != e.LivingEtcd {
 		return mustGo, nil
 	}
-	if _, err := sh(ctx, e, "stop the removed etcd member", stopRemovedScript,
+	if _, err := remote.Sh(ctx, e, "stop the removed etcd member", stopRemovedScript,
 		e.Goal.Layout.UnitPath(model.Etcd), e.Goal.Want.Name); err != nil {
-		return nil, said(err)
+		return nil, remote.WithStderr(err)
 	}
-	for _, id := range stayingVoters(e, s.ID) {
+	for _, id := range remote.StayingVoters(e, s.ID) {
 		snap, err := etcd.SaveSnapshot(ctx, e.On(id), e.Goal.Layout)
 		if err == nil {
 			e.Say("%s: snapshot %s (%s)", id, snap.Path, snap)
@@ -50,7 +50,7 @@ func (s Clean) seenElsewhere(ctx context.Context, e Env) (mustGo []string, err e
 const stopRemovedScript = `! grep -qsxF "X-Quorate=$2" "$1" || systemctl stop "${1##*/}"`
 
 // readBack reads the cluster's keys from a remaining host.
-func (s Clean) readBack(ctx context.Context, e Env) (shared pki.Shared, at model.HostID, err error) {
+func (s Clean) readBack(ctx context.Context, e remote.Env) (shared pki.Shared, at model.HostID, err error) {
 	err = errors.New("no remaining host has them")
 	for _, id := range e.Have.IDs() {
 		other := e.Have.Hosts[id]
@@ -78,26 +78,11 @@ func (s Clean) readBack(ctx context.Context, e Env) (shared pki.Shared, at model
 }
 
 // etcdCAKey reads the key of etcd's CA from a remaining member, since the control plane nodes of an adopted cluster may not have it.
-func (s Clean) etcdCAKey(ctx context.Context, e Env) ([]byte, error) {
-	for _, id := range stayingVoters(e, s.ID) {
+func (s Clean) etcdCAKey(ctx context.Context, e remote.Env) ([]byte, error) {
+	for _, id := range remote.StayingVoters(e, s.ID) {
 		if key, err := e.On(id).ReadFile(ctx, e.Goal.Layout.PKI.EtcdCA.Key); !errors.Is(err, fs.ErrNotExist) {
 			return key, err
 		}
 	}
 	return nil, fs.ErrNotExist
-}
-
-// stayingVoters are members of etcd that serve and are not about to leave. The leader comes last, because a snapshot slows the
-// member that sends it, and every request needs the leader.
-func stayingVoters(e Env, but model.HostID) (ids []model.HostID) {
-	for _, id := range e.Have.IDs() {
-		h := e.Have.Hosts[id]
-		if id != but && h.Up() && h.Roles.Has(model.EtcdHost) && h.Etcd.Member.Is(model.Voter) && h.Etcd.Healthy.Is(true) && e.On(id) != nil {
-			ids = append(ids, id)
-		}
-	}
-	if i := slices.Index(ids, e.Have.Leader); i >= 0 {
-		ids = append(slices.Delete(ids, i, i+1), e.Have.Leader)
-	}
-	return ids
 }

@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -109,7 +110,7 @@ func TestKeysAreReadElsewhereFirst(t *testing.T) {
 		for _, id := range []model.HostID{"cp1", "cp2"} {
 			have.Put(id, model.Host{Roles: model.ControlPlane, Reached: model.Is(true), Keys: model.Is(model.SharedKeys)})
 		}
-		e := Env{Host: cp1, Goal: &goal.Goal{Layout: at, Want: model.New("prod")}, Have: have, Shared: &ours, Say: func(string, ...any) {},
+		e := remote.Env{Host: cp1, Goal: &goal.Goal{Layout: at, Want: model.New("prod")}, Have: have, Shared: &ours, Say: func(string, ...any) {},
 			Keep: func(string, string) {}, On: func(id model.HostID) host.Host {
 				return map[model.HostID]host.Host{"cp1": cp1, "cp2": cp2}[id]
 			}}
@@ -140,7 +141,7 @@ func TestEtcdCAKeyIsReadOnAMember(t *testing.T) {
 	have.Put("cp1", model.Host{Roles: model.ControlPlane, Reached: model.Is(true), Keys: model.Is(model.SharedKeys)})
 	have.Put("e1", model.Host{Roles: model.EtcdHost, Reached: model.Is(true),
 		Etcd: model.EtcdState{Member: model.Is(model.Voter), Healthy: model.Is(true)}})
-	e := Env{Goal: &goal.Goal{Layout: at}, Have: have, Shared: &shared,
+	e := remote.Env{Goal: &goal.Goal{Layout: at}, Have: have, Shared: &shared,
 		On: func(id model.HostID) host.Host { return map[model.HostID]host.Host{"cp1": cp, "e1": member}[id] }}
 	for leaving, verified := range map[model.HostID]bool{"w1": true, "e1": false} {
 		if _, _, err := (Clean{on: onHost(leaving, &model.Host{})}).readBack(t.Context(), e); (err == nil) != verified {
@@ -178,7 +179,7 @@ func TestSnapshotSparesTheLeader(t *testing.T) {
 			Etcd: model.EtcdState{Member: model.Is(model.Voter), Healthy: model.Is(true)}})
 	}
 	have.Leader = "cp2"
-	e := Env{Host: hosttest.Local("cp1"), Goal: &goal.Goal{Layout: at, Want: model.New("prod")}, Have: have, Shared: &shared,
+	e := remote.Env{Host: hosttest.Local("cp1"), Goal: &goal.Goal{Layout: at, Want: model.New("prod")}, Have: have, Shared: &shared,
 		DataOf: "c1", LivingEtcd: "c1", Say: func(string, ...any) {}, On: func(id model.HostID) host.Host { return hosts[id] }}
 	_, err = Clean{on: onHost("cp1", &model.Host{})}.seenElsewhere(t.Context(), e)
 	if want := []string{"cp3 after stop etcd.service\n", "cp2 after stop etcd.service\n"}; err != nil || !slices.Equal(asked, want) {

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -20,16 +21,6 @@ type Drain struct {
 	on
 	upgrades bool // the drain is for a kubelet upgrade, not a removal
 }
-
-// Draining holds the operator's settings for all drains.
-type Draining struct {
-	Until time.Time // the deadline
-	// Force deletes pods that have no controller, and proceeds after the deadline.
-	Force bool
-}
-
-// ErrHeld means that the operator must act, and retrying does not help.
-var ErrHeld = errors.New("blocked")
 
 func (s Drain) About() plan.About {
 	about := plan.About{Kind: "drain", Host: s.ID, Title: "drain", Why: whyLeaving, Limit: plan.DrainLimit, ChangesObjects: true}
@@ -80,7 +71,7 @@ func (s Drain) Interim(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Node.Configured = model.Is(false) })
 }
 
-func (s Drain) Do(ctx context.Context, e Env) error {
+func (s Drain) Do(ctx context.Context, e remote.Env) error {
 	c, err := e.API(ctx)
 	if err != nil {
 		return err
@@ -96,7 +87,7 @@ func (s Drain) Do(ctx context.Context, e Env) error {
 	}
 	if naked := named(pods, func(p kubeapi.Pod) bool { return p.Naked && !p.Ending }); naked != "" && !e.Drain.Force {
 		return fmt.Errorf("%w: no controller would recreate these pods: %s; move or delete them, or apply with --force-drain, which "+
-			"deletes them", ErrHeld, naked)
+			"deletes them", remote.ErrHeld, naked)
 	}
 	if err := s.awaitSuccessors(e, pods, func(id model.HostID) (bool, error) { return c.NodeReady(ctx, string(id)) }); err != nil {
 		return err
@@ -121,14 +112,14 @@ func (s Drain) Do(ctx context.Context, e Env) error {
 		e.Say("%s: its kubelet no longer reports to the API; not waiting for these pods: %s", s.ID, strings.Join(stay, ", "))
 		return c.GiveUpDrain(ctx, node)
 	case len(stay) == 0 && changed:
-		return fmt.Errorf("%w: a pod may still be arriving", ErrNotYet)
+		return fmt.Errorf("%w: a pod may still be arriving", remote.ErrNotYet)
 	case len(stay) == 0:
 		return nil
 	case time.Now().Before(e.Drain.Until):
-		return fmt.Errorf("%w: pods remaining: %s", ErrNotYet, strings.Join(stay, ", "))
+		return fmt.Errorf("%w: pods remaining: %s", remote.ErrNotYet, strings.Join(stay, ", "))
 	case !e.Drain.Force:
 		return fmt.Errorf("%w: drain timed out; pods remaining: %s; the node stays cordoned. "+
-			"Make room for them, or apply with a longer --drain-timeout, or with --force-drain, which proceeds without them", ErrHeld,
+			"Make room for them, or apply with a longer --drain-timeout, or with --force-drain, which proceeds without them", remote.ErrHeld,
 			strings.Join(stay, ", "))
 	}
 	e.Say("%s: drain timed out; proceeding without: %s", s.ID, strings.Join(stay, ", "))
@@ -137,7 +128,7 @@ func (s Drain) Do(ctx context.Context, e Env) error {
 
 // awaitSuccessors keeps the pods of a worker that is being removed running until a remaining worker is Ready. A plan cannot tell when that
 // will be, because it depends on the network plugin.
-func (s Drain) awaitSuccessors(e Env, pods []kubeapi.Pod, ready func(model.HostID) (bool, error)) error {
+func (s Drain) awaitSuccessors(e remote.Env, pods []kubeapi.Pod, ready func(model.HostID) (bool, error)) error {
 	if h := e.Have.At(s.ID); s.upgrades || len(pods) == 0 || !h.Node.Ready.Is(true) || h.Runs(model.APIServer) {
 		return nil
 	}
@@ -158,10 +149,10 @@ func (s Drain) awaitSuccessors(e Env, pods []kubeapi.Pod, ready func(model.HostI
 	switch {
 	case len(notReady) == 0:
 	case time.Now().Before(e.Drain.Until):
-		return fmt.Errorf("%w: %s", ErrNotYet, why)
+		return fmt.Errorf("%w: %s", remote.ErrNotYet, why)
 	case !e.Drain.Force:
 		return fmt.Errorf("%w: %s. Find the cause with quorate doctor and apply again, or apply with --force-drain, which evicts the pods "+
-			"anyway", ErrHeld, why)
+			"anyway", remote.ErrHeld, why)
 	}
 	return nil
 }

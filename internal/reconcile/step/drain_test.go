@@ -7,29 +7,30 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 func TestDrainWaitsForAReadyWorker(t *testing.T) {
 	node := func(roles model.Role, ready bool) model.Host {
 		return model.Host{Roles: roles, Reached: model.Is(true), Node: model.NodeState{Registered: model.Is(true), Ready: model.Is(ready)}}
 	}
-	inTime := Draining{Until: time.Now().Add(time.Hour)}
+	inTime := remote.Draining{Until: time.Now().Add(time.Hour)}
 	for name, c := range map[string]struct {
 		other model.Host
-		drain Draining
+		drain remote.Draining
 		pods  int
 		want  error
 	}{
-		"only a control plane node is Ready": {node(model.ControlPlane, true), inTime, 1, ErrNotYet},
-		"the other Ready worker leaves too":  {node(0, true), inTime, 1, ErrNotYet},
-		"time is up":                         {node(0, true), Draining{}, 1, ErrHeld},
-		"forced":                             {node(0, true), Draining{Force: true}, 1, nil},
+		"only a control plane node is Ready": {node(model.ControlPlane, true), inTime, 1, remote.ErrNotYet},
+		"the other Ready worker leaves too":  {node(0, true), inTime, 1, remote.ErrNotYet},
+		"time is up":                         {node(0, true), remote.Draining{}, 1, remote.ErrHeld},
+		"forced":                             {node(0, true), remote.Draining{Force: true}, 1, nil},
 		"no pods":                            {node(0, true), inTime, 0, nil},
 		"another has become Ready":           {node(model.Worker, false), inTime, 1, nil},
 		"another worker is Ready":            {node(model.Worker, true), inTime, 1, nil},
 	} {
 		have := model.Cluster{Hosts: map[model.HostID]model.Host{"old": node(0, true), "new": node(model.Worker, false), "other": c.other}}
-		err := Drain{on: onHost("old", nil)}.awaitSuccessors(Env{Have: have, Drain: c.drain}, make([]kubeapi.Pod, c.pods),
+		err := Drain{on: onHost("old", nil)}.awaitSuccessors(remote.Env{Have: have, Drain: c.drain}, make([]kubeapi.Pod, c.pods),
 			func(id model.HostID) (bool, error) { return id == "other", nil })
 		if !errors.Is(err, c.want) {
 			t.Errorf("%s: %v", name, err)

@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -19,7 +20,7 @@ var drivers = [goal.NumMethods]Func{
 }
 
 // applyRequest hands each component to the driver that the goal has chosen for it. It changes nothing if one has no driver.
-func applyRequest(ctx context.Context, e Env, r Request) error {
+func applyRequest(ctx context.Context, e remote.Env, r Request) error {
 	h, err := e.Desired(e.ID())
 	if err != nil {
 		return err

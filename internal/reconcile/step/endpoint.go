@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
 )
@@ -37,7 +38,7 @@ func (s PointAdmin) Effect(c *model.Cluster) {
 // Interim implements plan.Step. Each file is replaced atomically.
 func (s PointAdmin) Interim(*model.Cluster) {}
 
-func (s PointAdmin) Do(ctx context.Context, e Env) error {
+func (s PointAdmin) Do(ctx context.Context, e remote.Env) error {
 	at := e.Goal.Layout.PKI
 	for _, name := range []string{pki.AdminConf, pki.SuperAdminConf} {
 		path := at.ConfFile(name)
@@ -52,7 +53,7 @@ func (s PointAdmin) Do(ctx context.Context, e Env) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
-		if err := write(ctx, e, []host.File{{Path: path, Content: text, Mode: 0o600, Secret: true}}); err != nil {
+		if err := remote.Write(ctx, e, []host.File{{Path: path, Content: text, Mode: 0o600, Secret: true}}); err != nil {
 			return err
 		}
 	}
@@ -115,7 +116,7 @@ func forgetProxy(h, want *model.Host) {
 func (s RestartProxy) Interim(*model.Cluster) {}
 
 // Do implements Action. It deletes the pod, which the DaemonSet replaces.
-func (s RestartProxy) Do(ctx context.Context, e Env) error {
+func (s RestartProxy) Do(ctx context.Context, e remote.Env) error {
 	if s.Want.ProxyServer.Known() { // an external load balancer was tried when the host was observed
 		if err := tryEndpoint(ctx, e); err != nil {
 			return err

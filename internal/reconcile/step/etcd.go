@@ -6,16 +6,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
-	"quorate.dev/quorate/internal/client/etcd/drain"
 	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -113,62 +112,19 @@ func (s Run) bootstrapReady(c model.Cluster) error {
 
 // drainMember moves the API servers to other members if the step restarts a voter, because etcd aborts the requests in flight when
 // it stops. A failure does not hold up the restart, which may be what repairs the cluster.
-func (s Run) drainMember(ctx context.Context, e Env) (restore func()) {
+func (s Run) drainMember(ctx context.Context, e remote.Env) (restore func()) {
 	have := e.Have.Hosts[s.ID]
 	restarts := slices.Contains(s.anew, model.Etcd) ||
 		slices.Contains(s.Set, model.Etcd) && rolls(&have, s.Want, []model.Component{model.Etcd})
 	if !restarts {
 		return func() {}
 	}
-	return drainVoter(ctx, e, s.ID)
-}
-
-// drainVoter does so if the host has a voter, and another one remains.
-func drainVoter(ctx context.Context, e Env, id model.HostID) (restore func()) {
-	if !precond.Votes(e.Have.Hosts[id]) || len(stayingVoters(e, id)) == 0 {
-		return func() {}
-	}
-	errLeader := stepDown(ctx, e, id)
-	balancers := drain.Balancers(e.Have, id, e.Goal.Layout, e.On)
-	restore, err := drain.Member(ctx, string(id), balancers, time.Minute, e.Say)
-	if err = errors.Join(errLeader, err); err != nil {
-		e.Say("%s: requests may fail while its etcd member restarts: %v", id, err)
-	}
-	return restore
-}
-
-// stepDown transfers leadership if the member is the leader. etcd does so when it stops, but only after it has closed its port and
-// waited for its clients. To quorate-lb that looks like a failed leader, and an adopted unit may be killed before then.
-func stepDown(ctx context.Context, e Env, id model.HostID) error {
-	if seen := e.Have.Leader; seen != "" && seen != id {
-		return nil
-	}
-	other, err := e.Etcd(ctx)
-	if err != nil {
-		return err
-	}
-	if at, err := leader(ctx, e, other); err != nil || at != id {
-		return err
-	}
-	return transferLeadership(ctx, e, id, other)
-}
-
-// transferLeadership makes the member that to is connected to the leader.
-func transferLeadership(ctx context.Context, e Env, from model.HostID, to *etcd.Client) error {
-	st, err := to.Status(ctx)
-	if err != nil {
-		return err
-	}
-	own, err := e.EtcdOn(ctx, from)
-	if err != nil {
-		return err
-	}
-	return drain.Paused(ctx, drain.Balancers(e.Have, "", e.Goal.Layout, e.On), e.Say, func() error { return own.MoveLeader(ctx, st.ID) })
+	return remote.DrainVoter(ctx, e, s.ID)
 }
 
 // bootstrapFile returns the initial cluster settings for a member without data, in a file that does not survive a reboot. A manifest from
 // kubeadm contains those settings itself.
-func bootstrapFile(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
+func bootstrapFile(ctx context.Context, e remote.Env, h *goal.Host) ([]host.File, error) {
 	if e.Have.Hosts[e.ID()].Etcd.Data.Is(true) || h.Services[model.Etcd].Made != nil {
 		return nil, nil
 	}
@@ -181,7 +137,7 @@ func bootstrapFile(ctx context.Context, e Env, h *goal.Host) ([]host.File, error
 
 // beginsWith returns the initial cluster state and members for a member without data: those of a new cluster, or the existing cluster's
 // current member list.
-func beginsWith(ctx context.Context, e Env, h *goal.Host) (etcd.State, []topology.Node, error) {
+func beginsWith(ctx context.Context, e remote.Env, h *goal.Host) (etcd.State, []topology.Node, error) {
 	if !e.Have.Bootstrapped() {
 		return etcd.New, e.Goal.Base.EtcdMembers, nil
 	}

@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 // A voter restarts only after its connections have moved, and returns to the load balancer afterwards.
@@ -49,7 +50,7 @@ func TestMemberIsDrainedBeforeItsRestart(t *testing.T) {
 		have.Leader = "cp2"
 		member := &goal.Host{Services: [model.NumComponents]*service.Service{model.Etcd: {Name: "etcd", Unit: "[Unit]\n"}}}
 		member.Methods[model.Etcd] = goal.RenderUnit
-		e := Env{Host: cp1, Have: have, Goal: &goal.Goal{Layout: at, Hosts: map[model.HostID]*goal.Host{"cp1": member}}, Say: t.Errorf,
+		e := remote.Env{Host: cp1, Have: have, Goal: &goal.Goal{Layout: at, Hosts: map[model.HostID]*goal.Host{"cp1": member}}, Say: t.Errorf,
 			Keep: func(string, string) {}, CrashLooping: func(model.Component) bool { return false },
 			On: func(id model.HostID) host.Host { return map[model.HostID]host.Host{"cp1": cp1, "cp2": cp2}[id] }}
 		_ = newRun(onHost("cp1", &want), have, have.At("cp1"), []model.Component{model.Etcd}).Do(t.Context(), e)
@@ -71,7 +72,7 @@ func TestTransferIsFollowedToItsEnd(t *testing.T) {
 			return host.Result{Stdout: fmt.Append(nil, min(int(time.Since(begun).Seconds()), 600))}, nil
 		}, "find")
 		var last int64
-		follow(t.Context(), Env{Progress: func(done, _ int64) { last = done }}, etcd.Receiving(h, layout.Systemd().Etcd, 600),
+		follow(t.Context(), remote.Env{Progress: func(done, _ int64) { last = done }}, etcd.Receiving(h, layout.Systemd().Etcd, 600),
 			func() { time.Sleep(awaitTime) })
 		if took := time.Since(begun); last != 600 || took > 600*time.Second+2*awaitTime {
 			t.Errorf("%d bytes were reported after %s", last, took)

@@ -13,11 +13,13 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/sibling"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
 // EtcdTools provides a host with the binaries that read the data of a stopped member. of is who set up the host.
-func EtcdTools(ctx context.Context, e Env, of model.Origin) error {
+func EtcdTools(ctx context.Context, e remote.Env, of model.Origin) error {
 	var err error
 	switch {
 	case e.Goal.Layout.Origins.Cloned(model.Etcd):
@@ -58,50 +60,50 @@ func checkEtcdutl(ctx context.Context, h host.Host, at layout.Layout) error {
 	if err != nil || out == "" {
 		return err
 	}
-	program, failure, fails := strings.Cut(out, "\n")
+	binary, failure, fails := strings.Cut(out, "\n")
 	if fails {
 		failure, _, _ = strings.Cut(failure, "\n")
 		return host.Errorf(h.Name(), "%s does not run (%s); install it again from etcd's release, then run the same command again",
-			program, strings.TrimRight(failure, ": "))
+			binary, strings.TrimRight(failure, ": "))
 	}
 	return host.Errorf(h.Name(), "%s is older than %s, and cannot keep revisions from going back; replace it with the etcdutl "+
-		"of a newer 3.5 release, then run the same command again", program, release.OldestRestorableEtcd)
+		"of a newer 3.5 release, then run the same command again", binary, release.OldestRestorableEtcd)
 }
 
 // etcdBinaries returns quorate's own etcd binaries for the step's host.
-func etcdBinaries(e Env) []artifact.File {
+func etcdBinaries(e remote.Env) []artifact.File {
 	return lists.Where(e.Goal.Host(e.ID()).Built.Binaries, func(f artifact.File) bool {
 		return slices.Contains(goal.EtcdPrograms, f.Name)
 	})
 }
 
 // linkEtcdTools installs quorate's own etcd binaries as the host's tools.
-func linkEtcdTools(ctx context.Context, e Env) error {
-	return placeAndLink(ctx, e, etcdBinaries(e), func(name string) string { return path.Join(e.Goal.Layout.Own.Tools, name) })
+func linkEtcdTools(ctx context.Context, e remote.Env) error {
+	return remote.PlaceAndLink(ctx, e, etcdBinaries(e), func(name string) string { return path.Join(e.Goal.Layout.Own.Tools, name) })
 }
 
 // linkUnitTools uses the tools that are installed with an adopted etcd unit, which may be unable to read data from another version's
 // etcdutl.
-func linkUnitTools(ctx context.Context, e Env) error {
+func linkUnitTools(ctx context.Context, e remote.Env) error {
 	if id := e.ID(); e.Have.Hosts[id].Components[model.Etcd].Disk.Is("") {
 		return nil // it has not joined yet
 	}
-	found, err := programsOf(ctx, e, e.Host, model.Etcd)
+	found, err := sibling.BinariesOf(ctx, e, e.Host, model.Etcd)
 	if err != nil {
 		return err
 	}
 	var links []string
 	for i, p := range found {
-		name := path.Base(p.path)
+		name := path.Base(p.Path)
 		if i == 0 {
 			name = model.Etcd.String()
 		}
-		links = append(links, path.Join(e.Goal.Layout.Own.Tools, name), p.path, "")
+		links = append(links, path.Join(e.Goal.Layout.Own.Tools, name), p.Path, "")
 	}
 	if len(found) < 3 {
 		return host.Errorf(e.Host.Name(), "etcdctl or etcdutl is missing; install both from the release of etcd that runs there, beside "+
 			"its binary, then run the same command again. etcd 3.4 has no etcdutl, and must be restored with etcdctl")
 	}
-	_, err = sh(ctx, e, "link etcd's tools", linkScript, links...)
+	_, err = remote.Sh(ctx, e, "link etcd's tools", remote.LinkScript, links...)
 	return err
 }

@@ -11,31 +11,16 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/util/lists"
 )
-
-// Evidence is what the host or the cluster reports while a step waits for its effect.
-type Evidence struct {
-	Lines []string
-	// Stuck is set if waiting cannot help, and says what to do instead.
-	Stuck error
-	// Settled is set if repeating the step would change nothing, and nothing is known to be in progress.
-	Settled bool
-	// Loaded is how many bytes a starting server has loaded. The step's time limit is reset whenever that grows.
-	Loaded int64
-}
-
-// Explainer is a step that can collect evidence. since is when it started.
-type Explainer interface {
-	Evidence(ctx context.Context, e Env, since time.Time) Evidence
-}
 
 // fewPods is the most pods of a workload to explain.
 const fewPods = 3
 
 // Evidence returns the last log line of each component.
-func (s Run) Evidence(ctx context.Context, e Env, _ time.Time) (ev Evidence) {
+func (s Run) Evidence(ctx context.Context, e remote.Env, _ time.Time) (ev remote.Evidence) {
 	s.eachDiagnosis(ctx, e, func(v model.Component, text string) {
 		if line := service.LastLogLine(text); line != "" {
 			ev.Lines = append(ev.Lines, fmt.Sprintf("%s: %s", v, line))
@@ -48,16 +33,16 @@ func (s Run) Evidence(ctx context.Context, e Env, _ time.Time) (ev Evidence) {
 	return ev
 }
 
-func (s Wake) Evidence(ctx context.Context, e Env, since time.Time) Evidence {
+func (s Wake) Evidence(ctx context.Context, e remote.Env, since time.Time) remote.Evidence {
 	return s.asRun().Evidence(ctx, e, since)
 }
 
-func (s StartSurvivor) Evidence(ctx context.Context, e Env, since time.Time) Evidence {
+func (s StartSurvivor) Evidence(ctx context.Context, e remote.Env, since time.Time) remote.Evidence {
 	return Run{on: s.on, Set: []model.Component{model.Etcd}}.Evidence(ctx, e, since)
 }
 
 // Evidence returns why the node is not Ready, and the last line of its kubelet's log.
-func (s ConfigureNode) Evidence(ctx context.Context, e Env, since time.Time) Evidence {
+func (s ConfigureNode) Evidence(ctx context.Context, e remote.Env, since time.Time) remote.Evidence {
 	ev := Run{on: s.on, Set: []model.Component{model.Kubelet}}.Evidence(ctx, e, since)
 	if c, err := e.API(ctx); err == nil {
 		if n, err := c.Node(ctx, string(s.ID)); err == nil && n.Why != "" {
@@ -68,14 +53,14 @@ func (s ConfigureNode) Evidence(ctx context.Context, e Env, since time.Time) Evi
 }
 
 // Evidence explains the addon's pods that are not ready.
-func (s Addon) Evidence(ctx context.Context, e Env, since time.Time) (ev Evidence) {
+func (s Addon) Evidence(ctx context.Context, e remote.Env, since time.Time) (ev remote.Evidence) {
 	selected := s.pods(e)
 	if len(selected) == 0 {
 		return ev
 	}
 	c, err := e.API(ctx)
 	if err != nil {
-		return Evidence{Lines: []string{"its pods could not be queried: " + err.Error()}}
+		return remote.Evidence{Lines: []string{"its pods could not be queried: " + err.Error()}}
 	}
 	var pods []kubeapi.UnreadyPod
 	for _, of := range selected {
@@ -98,7 +83,7 @@ func (s Addon) Evidence(ctx context.Context, e Env, since time.Time) (ev Evidenc
 
 type podSelector struct{ namespace, labels string }
 
-func (s Addon) pods(e Env) (all []podSelector) {
+func (s Addon) pods(e remote.Env) (all []podSelector) {
 	switch s.Name {
 	case addon.AddonCoreDNS:
 		return []podSelector{{"kube-system", "k8s-app=kube-dns"}}

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -58,7 +59,7 @@ func (s ExtendCAs) Effect(c *model.Cluster) {
 	s.TakeCAs.Effect(c)
 }
 
-func (s ExtendCAs) Do(ctx context.Context, e Env) error {
+func (s ExtendCAs) Do(ctx context.Context, e remote.Env) error {
 	x := s.extension
 	if e.Shared == nil || slices.ContainsFunc(x.CAs, func(k model.Key) bool { return e.Shared.Generations()[k] != x.From[k] }) {
 		return errors.New("the cluster's keys have changed in the meantime")
@@ -146,20 +147,20 @@ func (s StopLockedOut) Effect(c *model.Cluster) {
 
 func (s StopLockedOut) Interim(c *model.Cluster) { s.Effect(c) }
 
-func (s StopLockedOut) Do(ctx context.Context, e Env) error {
+func (s StopLockedOut) Do(ctx context.Context, e remote.Env) error {
 	at, have := e.Goal.LayoutOn(s.ID), e.Have.At(s.ID)
 	var pods []string
 	for _, v := range slices.Backward(s.stale(have)) {
 		if have.Components[v].Pod {
 			pods = append(pods, at.Unit(v))
-		} else if _, err := shDetached(ctx, e, "stop "+v.String(), "stop-expired", stopUnitScript, at.Service(v)); err != nil {
+		} else if _, err := remote.ShDetached(ctx, e, "stop "+v.String(), "stop-expired", stopUnitScript, at.Service(v)); err != nil {
 			return err
 		}
 	}
 	if len(pods) == 0 {
 		return nil
 	}
-	_, err := shDetached(ctx, e, "stop the static pods", "static-pods", at.Script(anewScript), pods...)
+	_, err := remote.ShDetached(ctx, e, "stop the static pods", "static-pods", at.Script(remote.StopPodsScript), pods...)
 	return err
 }
 

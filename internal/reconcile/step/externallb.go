@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
 )
@@ -35,10 +36,10 @@ func (s ReachEndpoint) Effect(c *model.Cluster) {
 
 func (s ReachEndpoint) Interim(*model.Cluster) {}
 
-func (s ReachEndpoint) Do(context.Context, Env) error { return nil }
+func (s ReachEndpoint) Do(context.Context, remote.Env) error { return nil }
 
 // Diagnose explains how the load balancer must be configured.
-func (s ReachEndpoint) Diagnose(_ context.Context, e Env) string {
+func (s ReachEndpoint) Diagnose(_ context.Context, e remote.Env) string {
 	up := e.Have.Hosts[s.ID].EndpointUp
 	got := up.Why()
 	if !up.Known() {

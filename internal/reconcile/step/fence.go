@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -46,7 +47,7 @@ func (s Unfence) Effect(c *model.Cluster) {
 // Interim implements plan.Step. The fence is replaced atomically.
 func (s Unfence) Interim(*model.Cluster) {}
 
-func (s Unfence) Do(ctx context.Context, e Env) error {
+func (s Unfence) Do(ctx context.Context, e remote.Env) error {
 	var left []string
 	for id, addresses := range e.Fence {
 		if !s.Who.Has(id) {
@@ -81,7 +82,7 @@ const dropFenceUnit = `[ ! -e $AT_FENCE_UNIT ] || { systemctl disable -q --no-re
 `
 
 // writeFence blocks the addresses from reaching the host's etcd. An empty list removes the fence.
-func writeFence(ctx context.Context, e Env, addresses []string) error {
+func writeFence(ctx context.Context, e remote.Env, addresses []string) error {
 	at := e.Goal.Layout
 	script := host.Script{What: "remove the etcd firewall rules", Text: "set -eu\n" + at.Script(dropFenceUnit) + etcd.DropFence(at.Own)}
 	if len(addresses) > 0 {
@@ -90,7 +91,7 @@ func writeFence(ctx context.Context, e Env, addresses []string) error {
 			Stdin: strings.NewReader(etcd.Fence(at.Etcd, addresses))}
 	}
 	_, err := host.Output(ctx, e.Host, script)
-	return said(err)
+	return remote.WithStderr(err)
 }
 
 // PutFence fences off all other hosts of the old cluster from the survivor's etcd, since unreachable ones may come back at any time.
@@ -128,7 +129,7 @@ func (s PutFence) Effect(c *model.Cluster) {
 func (s PutFence) Interim(*model.Cluster) {}
 
 // Do implements Action. If nft does not work on the host, it warns and continues, rather than leave the cluster without etcd.
-func (s PutFence) Do(ctx context.Context, e Env) error {
+func (s PutFence) Do(ctx context.Context, e remote.Env) error {
 	addresses := slices.Clone(e.Recovery.Outside)
 	for _, more := range e.Fence {
 		addresses = append(addresses, more...)
@@ -139,7 +140,7 @@ func (s PutFence) Do(ctx context.Context, e Env) error {
 	}
 	e.Say("could not block the old hosts from reaching the new etcd (%v): keep any that are powered off that way until you can run apply "+
 		"right after they start", err)
-	_, err = sh(ctx, e, "record that nft does not work", `install -D -m 0644 /dev/null "$1"`, e.Goal.Layout.Own.Unfenced)
+	_, err = remote.Sh(ctx, e, "record that nft does not work", `install -D -m 0644 /dev/null "$1"`, e.Goal.Layout.Own.Unfenced)
 	return err
 }
 

@@ -10,12 +10,12 @@ import (
 // The fence stays for a host that has old data, or uses a member that may have it.
 func TestHarmless(t *testing.T) {
 	c := model.New("t")
-	put := func(id model.HostID, data bool, m model.Member, asks ...model.HostID) {
+	put := func(id model.HostID, data bool, m model.Member, current ...model.HostID) {
 		h := model.Host{Reached: model.Is(true)}
 		h.Etcd = model.EtcdState{Data: model.Is(data), Member: model.Is(m)}
-		if len(asks) > 0 {
+		if len(current) > 0 {
 			h.Components[model.APIServer].Running, h.EtcdVia = model.Is("a"),
-				model.Is(model.Route{Kind: model.EachDirectly, Backends: model.SetOf(asks...)})
+				model.Is(model.Route{Kind: model.EachDirectly, Backends: model.SetOf(current...)})
 		}
 		c.Put(id, h)
 	}

@@ -7,6 +7,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -43,7 +44,7 @@ func (s Forget) Effect(c *model.Cluster) {
 
 func (s Forget) Interim(*model.Cluster) {}
 
-func (s Forget) Do(ctx context.Context, e Env) error {
+func (s Forget) Do(ctx context.Context, e remote.Env) error {
 	c, err := e.API(ctx)
 	if err != nil {
 		return err

@@ -2,32 +2,29 @@ package step
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeadm"
 )
 
-//go:embed foundrestart.sh
-var foundRestartScript string
-
 // onlyRereads reports whether a static pod is as desired, except that its keys have changed since it started.
-func onlyRereads(e Env, r Request, v model.Component) bool {
+func onlyRereads(e remote.Env, r Request, v model.Component) bool {
 	is, want := e.Have.Hosts[e.ID()].Components[v], r.Want.Components[v]
 	return want.Pod && is.Running == model.OlderKeys() && model.Same(is.Disk, want.Disk) && len(r.Pods) == 0
 }
 
 // restartFoundPod restarts a static pod of an adopted cluster, whose hosts may lack crictl. It ends the process, and the kubelet starts
 // it again. An API server that needs the flag for its first encryption key gets a new manifest instead.
-func restartFoundPod(ctx context.Context, e Env, r Request, v model.Component) error {
+func restartFoundPod(ctx context.Context, e remote.Env, r Request, v model.Component) error {
 	svc := e.Goal.Host(e.ID()).Services[v]
 	if v != model.APIServer {
-		_, err := shDetached(ctx, e, "restart "+svc.Name, "restart-"+v.String(), e.Goal.Layout.Script(service.Workloads+foundRestartScript),
+		_, err := remote.ShDetached(ctx, e, "restart "+svc.Name, "restart-"+v.String(), e.Goal.Layout.Script(service.Workloads+remote.RestartPodScript),
 			svc.Name)
 		return err
 	}
@@ -46,13 +43,13 @@ func restartFoundPod(ctx context.Context, e Env, r Request, v model.Component) e
 		if err := writeManifest(ctx, e, r, host.File{Path: svc.Path(), Content: []byte(pod.Text()), Mode: 0o600}, true); err != nil {
 			return err
 		}
-		return awaitGate(ctx, e)
+		return remote.AwaitGate(ctx, e)
 	}
-	if err := gatePod(ctx, e); err != nil {
+	if err := remote.GatePod(ctx, e); err != nil {
 		return err
 	}
-	_, err = shDetached(ctx, e, "restart "+svc.Name, "restart-apiserver",
-		e.Goal.Layout.Script(lingerScript+"\n"+foundRestartScript+component.AwaitGate), svc.Name)
+	_, err = remote.ShDetached(ctx, e, "restart "+svc.Name, "restart-apiserver",
+		e.Goal.Layout.Script(remote.LingerScript+"\n"+remote.RestartPodScript+component.AwaitGate), svc.Name)
 	return err
 }
 
@@ -63,7 +60,7 @@ type flagged[T any] interface {
 }
 
 // withEncryption points an adopted API server to an encryption configuration that quorate has written, unless it names one already.
-func withEncryption[T flagged[T]](e Env, id model.HostID, server T) (T, error) {
+func withEncryption[T flagged[T]](e remote.Env, id model.HostID, server T) (T, error) {
 	if e.Have.Hosts[id].Keyring.Generations[model.EncryptionKey] == 0 || server.Flags().Has(component.EncryptionFlag) {
 		return server, nil
 	}
@@ -71,7 +68,7 @@ func withEncryption[T flagged[T]](e Env, id model.HostID, server T) (T, error) {
 }
 
 // encryptInKubeadm does the same in kubeadm's configuration, so that the flag survives kubeadm upgrade, and kubeadm join sets it.
-func encryptInKubeadm(e Env, doc *kubeadm.Document) error {
+func encryptInKubeadm(e remote.Env, doc *kubeadm.Document) error {
 	text, err := doc.Text()
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/wait"
 )
@@ -45,11 +46,11 @@ func (s RecordID) Effect(c *model.Cluster) {
 // Interim implements plan.Step. The file is written atomically.
 func (s RecordID) Interim(*model.Cluster) {}
 
-func (s RecordID) Do(ctx context.Context, e Env) error {
+func (s RecordID) Do(ctx context.Context, e remote.Env) error {
 	if e.Shared == nil {
-		return errNoKeys
+		return remote.ErrNoKeys
 	}
-	return write(ctx, e, []host.File{e.Shared.IDFile(e.Goal.Layout.Own)})
+	return remote.Write(ctx, e, []host.File{e.Shared.IDFile(e.Goal.Layout.Own)})
 }
 
 // TakeKey copies the newest generation of a key to a control plane node that has an earlier one. A separate step restarts the components
@@ -78,9 +79,9 @@ func (s TakeKey) Effect(c *model.Cluster) {
 // Interim implements plan.Step. A partly written key counts as an earlier generation.
 func (s TakeKey) Interim(*model.Cluster) {}
 
-func (s TakeKey) Do(ctx context.Context, e Env) error {
+func (s TakeKey) Do(ctx context.Context, e remote.Env) error {
 	if e.Shared == nil {
-		return errNoKeys
+		return remote.ErrNoKeys
 	}
 	return s.put(ctx, e, *e.Shared)
 }
@@ -88,7 +89,7 @@ func (s TakeKey) Do(ctx context.Context, e Env) error {
 // apart is the minimum time between the start of a process and a change to a file, for an observation to tell which came first.
 const apart = 2500 * time.Millisecond
 
-func (s TakeKey) put(ctx context.Context, e Env, keys pki.Shared) error {
+func (s TakeKey) put(ctx context.Context, e remote.Env, keys pki.Shared) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
@@ -100,10 +101,10 @@ func (s TakeKey) put(ctx context.Context, e Env, keys pki.Shared) error {
 	if err != nil {
 		return err
 	}
-	if err := write(ctx, e, files); err != nil {
+	if err := remote.Write(ctx, e, files); err != nil {
 		return err
 	}
-	return refreshCopies(ctx, e, h)
+	return remote.RefreshCopies(ctx, e, h)
 }
 
 // keyFiles returns a key's files with the owner and mode that they have on a host, where an adopted API server may not run as root. A new

@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -30,7 +31,7 @@ func written(t *testing.T, name string) string {
 }
 
 // shrinking returns a request for the first of three control plane nodes, while the other two are being removed.
-func shrinking(h host.Host) (Request, Env) {
+func shrinking(h host.Host) (Request, remote.Env) {
 	at := layout.Systemd().With(map[string]string{"loadBalancer": "/data/k8s/kube-nginx/kube-nginx.conf"}, nil,
 		map[string]string{"etcd": "kube-etcd"})
 	at.Origins = model.AllOf(model.FoundUnits)
@@ -38,7 +39,7 @@ func shrinking(h host.Host) (Request, Env) {
 	for _, id := range []model.HostID{"cp1", "cp2", "cp3"} {
 		have.Put(id, model.Host{Etcd: model.EtcdState{Data: model.Is(true)}, Origin: model.FoundUnits})
 	}
-	e := Env{Host: h, Have: have, Goal: &goal.Goal{Layout: at, Hosts: map[model.HostID]*goal.Host{"cp1": {Node: topology.Node{Name: "cp1"}}}},
+	e := remote.Env{Host: h, Have: have, Goal: &goal.Goal{Layout: at, Hosts: map[model.HostID]*goal.Host{"cp1": {Node: topology.Node{Name: "cp1"}}}},
 		Say: func(string, ...any) {}, Keep: func(string, string) {},
 		At: func(address string) model.HostID {
 			for i, id := range []model.HostID{"cp1", "cp2", "cp3"} {
@@ -195,8 +196,8 @@ func TestCleanUnits(t *testing.T) {
 		return string(testenv.Run(t, cmd))
 	}
 	ca := fmt.Sprintf("%x", sha256.Sum256([]byte(pem+"ca")))
-	said := run("prod", "clean", ca, "data")
-	testenv.Contains(t, said, "kept "+dir+"/kept/", "destroyed 1 files with the cluster's keys", "destroyed etcd's data",
+	output := run("prod", "clean", ca, "data")
+	testenv.Contains(t, output, "kept "+dir+"/kept/", "destroyed 1 files with the cluster's keys", "destroyed etcd's data",
 		"left 2 files in "+dir+"/kept/", "with keys that still give access to the cluster")
 	if again := run("prod", "clean", ca, "data"); !strings.Contains(again, "has no marker file") {
 		t.Errorf("the second run: %s", again)

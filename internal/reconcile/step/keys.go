@@ -14,6 +14,8 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/sibling"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/util/lists"
@@ -162,7 +164,7 @@ func (s Certs) Interim(c *model.Cluster) {
 }
 
 // Do implements Action. It builds the directory under a temporary name and renames it, so that a crash leaves all of it or none.
-func (s CreateCAs) Do(ctx context.Context, e Env) error {
+func (s CreateCAs) Do(ctx context.Context, e remote.Env) error {
 	shared, err := pki.NewShared(pki.Options{KeyAlgorithm: e.Goal.File.Spec.PKI.KeyAlgorithm, CADays: e.Goal.File.Spec.PKI.CADays,
 		EncryptionProvider: e.Goal.File.Spec.Encryption.Provider})
 	if err != nil {
@@ -170,7 +172,7 @@ func (s CreateCAs) Do(ctx context.Context, e Env) error {
 	}
 	at, kept := e.Goal.Layout.PKI, e.Goal.Layout.Own.Kept
 	fresh := at.Dir + ".new"
-	if _, err := sh(ctx, e, "make room for the keys", `rm -rf "$1"; ! [ -e "$2" ]`, fresh, at.CA.Cert); err != nil {
+	if _, err := remote.Sh(ctx, e, "make room for the keys", `rm -rf "$1"; ! [ -e "$2" ]`, fresh, at.CA.Cert); err != nil {
 		return err
 	}
 	files := shared.Files(at)
@@ -181,7 +183,7 @@ func (s CreateCAs) Do(ctx context.Context, e Env) error {
 		return err
 	}
 	// The unit has a name, so that the next run waits for it if this one loses its connection.
-	_, err = shDetached(ctx, e, "install the new keys", "mint",
+	_, err = remote.ShDetached(ctx, e, "install the new keys", "mint",
 		`[ -e "$3" ] && { echo "keys have appeared meanwhile; apply again" >&2; exit 1; }
 chmod 755 "$1" "$5"; sync
 if [ -d "$2" ]; then k=$4/$(date -u +%Y%m%dT%H%M%SZ)$2; mkdir -p "${k%/*}"; mv -T "$2" "$k"; fi
@@ -189,17 +191,17 @@ mv -T "$1" "$2"; sync`, fresh, at.Dir, at.CA.Cert, kept, fresh+strings.TrimPrefi
 	return err
 }
 
-func (s CopyKeys) Do(ctx context.Context, e Env) error {
+func (s CopyKeys) Do(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}
 	if e.Shared == nil {
-		return errNoKeys
+		return remote.ErrNoKeys
 	}
 	var carried []host.File
 	if h.Origin.Found() && h.Node.ControlPlane && e.Have.Hosts[s.ID].Components[model.APIServer].Disk.Is("") { // a promoted worker
-		if carried, err = volumeFiles(ctx, e, h); err != nil {
+		if carried, err = sibling.VolumeFiles(ctx, e, h); err != nil {
 			return err
 		}
 	}
@@ -207,20 +209,20 @@ func (s CopyKeys) Do(ctx context.Context, e Env) error {
 	if h.Node.ControlPlane {
 		files = append(files, e.Shared.IDFile(e.Goal.Layout.Own))
 	}
-	if err := write(ctx, e, append(files, carried...)); err != nil {
+	if err := remote.Write(ctx, e, append(files, carried...)); err != nil {
 		return err
 	}
-	reportCopied(e, carried)
-	return refreshCopies(ctx, e, h)
+	sibling.ReportCopied(e, carried)
+	return remote.RefreshCopies(ctx, e, h)
 }
 
-func (s Certs) Do(ctx context.Context, e Env) error {
+func (s Certs) Do(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}
 	if e.Shared == nil {
-		return errNoKeys
+		return remote.ErrNoKeys
 	}
 	if err := reissueEtcdClients(ctx, e, h); err != nil {
 		return err
@@ -235,7 +237,7 @@ func (s Certs) Do(ctx context.Context, e Env) error {
 }
 
 // issue issues the certificates that are missing or out of date.
-func (s Certs) issue(ctx context.Context, e Env, h *goal.Host) error {
+func (s Certs) issue(ctx context.Context, e remote.Env, h *goal.Host) error {
 	now := time.Now()
 	var files []host.File
 	for _, c := range h.Certs {
@@ -262,15 +264,15 @@ func (s Certs) issue(ctx context.Context, e Env, h *goal.Host) error {
 		}
 		files = append(files, both...)
 	}
-	if err := write(ctx, e, files); err != nil {
+	if err := remote.Write(ctx, e, files); err != nil {
 		return err
 	}
-	return refreshCopies(ctx, e, h)
+	return remote.RefreshCopies(ctx, e, h)
 }
 
 // keepOwners gives files the owner and mode of those that they replace.
 func keepOwners(ctx context.Context, h host.Host, files []host.File) error {
-	found, _, err := gather(ctx, h, lists.Map(files, func(f host.File) string { return f.Path }))
+	found, _, err := remote.Gather(ctx, h, lists.Map(files, func(f host.File) string { return f.Path }))
 	for i, f := range files {
 		if old, there := found[f.Path]; there {
 			files[i].Mode, files[i].Owner = old.Mode, old.Owner

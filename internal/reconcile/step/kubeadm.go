@@ -18,6 +18,8 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/sibling"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/render/component"
@@ -52,12 +54,12 @@ func (s Addon) kubeadmReady(c model.Cluster) error {
 }
 
 // addonPhases runs kubeadm phases on the host, with the host's configuration, and returns the output of the last one.
-func addonPhases(ctx context.Context, e Env, phases ...[]string) ([]byte, error) {
+func addonPhases(ctx context.Context, e remote.Env, phases ...[]string) ([]byte, error) {
 	h, err := e.Desired(e.ID())
 	if err != nil {
 		return nil, err
 	}
-	own, err := kubeadmConfig(ctx, e)
+	own, err := remote.KubeadmConfig(ctx, e)
 	if err != nil {
 		return nil, err
 	}
@@ -72,15 +74,15 @@ func addonPhases(ctx context.Context, e Env, phases ...[]string) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	return runPhases(ctx, e, config, phases...)
+	return remote.RunPhases(ctx, e, config, phases...)
 }
 
 // patchedCoreDNS writes CoreDNS's patches to a temporary directory of their own, because kubeadm applies every patch in a directory.
-func patchedCoreDNS(ctx context.Context, e Env, of component.Inputs) (component.Inputs, error) {
+func patchedCoreDNS(ctx context.Context, e remote.Env, of component.Inputs) (component.Inputs, error) {
 	files := e.Goal.Base
 	files.Layout.Kubelet.Patches = path.Join(of.Layout.Own.Stage, spec.PatchCoreDNS)
 	of.Patches, of.Layout.Kubelet.Patches = files.ForCoreDNS().Patches, files.Layout.Kubelet.Patches
-	if _, err := sh(ctx, e, "remove old patches", `rm -rf "$1"`, of.Layout.Kubelet.Patches); err != nil {
+	if _, err := remote.Sh(ctx, e, "remove old patches", `rm -rf "$1"`, of.Layout.Kubelet.Patches); err != nil {
 		return of, err
 	}
 	_, err := e.Host.WriteFiles(ctx, files.CoreDNSPatches())
@@ -89,46 +91,24 @@ func patchedCoreDNS(ctx context.Context, e Env, of component.Inputs) (component.
 
 // restartProxies restarts existing kube-proxy pods so that they load their new configuration, which kubeadm does not do. If they are to
 // use a different server, RestartProxy restarts them one by one instead.
-func (s Addon) restartProxies(ctx context.Context, e Env) error {
+func (s Addon) restartProxies(ctx context.Context, e remote.Env) error {
 	if s.Name != addon.AddonKubeProxy || e.Have.Addons[s.Name].Or(model.Installed{}).Digest == "" ||
 		len(restartProxies(e.Have, e.Goal.Want)) > 0 {
 		return nil
 	}
-	_, err := sh(ctx, e, "restart the kube-proxy pods", `"$1" --kubeconfig "$2" -n kube-system rollout restart daemonset/kube-proxy`,
+	_, err := remote.Sh(ctx, e, "restart the kube-proxy pods", `"$1" --kubeconfig "$2" -n kube-system rollout restart daemonset/kube-proxy`,
 		e.Goal.Layout.Binary("kubectl"), e.Goal.Layout.PKI.ConfFile(pki.AdminConf))
 	return err
 }
 
-// runPhases runs `kubeadm init phase …`. The configuration file is removed afterwards, and does not survive a reboot.
-func runPhases(ctx context.Context, e Env, config []byte, phases ...[]string) ([]byte, error) {
-	name := "kubeadm-" + strings.Join(phases[0][:min(2, len(phases[0]))], "-") // phases of several steps run in parallel
-	file := path.Join(e.Goal.Layout.Own.Stage, name+".yaml")
-	if _, err := e.Host.WriteFiles(ctx, []host.File{{Path: file, Content: config, Mode: 0o600}}); err != nil {
-		return nil, err
-	}
-	var last host.Result
-	var err error
-	for _, p := range phases {
-		args := append([]string{program(e, "kubeadm"), "init", "phase"}, p...)
-		if last, err = e.Host.Run(ctx, host.Cmd{Args: append(args, "--config", file), Unit: name}); err != nil {
-			if exit, is := errors.AsType[*host.ExitError](err); is { // errors show only the last line
-				exit.Stderr = strings.TrimSuffix(strings.TrimSpace(exit.Stderr), "To see the stack trace of this error execute with --v=5 or higher")
-			}
-			return nil, fmt.Errorf("kubeadm init phase %s: %w", strings.Join(p, " "), err)
-		}
-	}
-	_, err = sh(ctx, e, "remove "+file, `rm -f "$1"`, file)
-	return last.Stdout, err
-}
-
 // kubeadmPods brings kubeadm's manifests to the desired state, and restarts their pods.
-func kubeadmPods(ctx context.Context, e Env, r Request) error {
+func kubeadmPods(ctx context.Context, e remote.Env, r Request) error {
 	return InOrder(ctx, e, r, installFiles, holdKubelet, hastenKubelet, makePods, setOverridesAside, restartWithPods, startJobs)
 }
 
 // makePods edits an existing manifest if only its flags and image differ. Otherwise it is backed up, and kubeadm rewrites the whole file,
 // which drops any manual additions.
-func makePods(ctx context.Context, e Env, r Request) error {
+func makePods(ctx context.Context, e remote.Env, r Request) error {
 	h := e.Goal.Host(e.ID())
 	for _, v := range r.Outdated(e) {
 		if !h.Services[v].IsPod() {
@@ -146,7 +126,7 @@ func makePods(ctx context.Context, e Env, r Request) error {
 }
 
 // generateManifest has kubeadm write the manifest of a static pod. In an adopted cluster, it gets the settings of another node's.
-func generateManifest(ctx context.Context, e Env, r Request, v model.Component) (err error) {
+func generateManifest(ctx context.Context, e remote.Env, r Request, v model.Component) (err error) {
 	h := e.Goal.Host(e.ID())
 	state, members := etcd.State(""), []topology.Node(nil)
 	if v == model.Etcd {
@@ -156,7 +136,7 @@ func generateManifest(ctx context.Context, e Env, r Request, v model.Component) 
 	}
 	in := h.Inputs
 	in.Patches = in.PatchesOf(v)
-	adopted, err := likeSibling(ctx, e, h, v, &in)
+	adopted, err := sibling.KubeadmConfig(ctx, e, h, v, &in)
 	if err != nil {
 		return err
 	}
@@ -167,7 +147,7 @@ func generateManifest(ctx context.Context, e Env, r Request, v model.Component) 
 	if err != nil {
 		return err
 	}
-	if _, err = runPhases(ctx, e, config, h.Services[v].Made.Phase); err == nil && needsEdit(h.Services[v]) {
+	if _, err = remote.RunPhases(ctx, e, config, h.Services[v].Made.Phase); err == nil && needsEdit(h.Services[v]) {
 		_, err = editManifest(ctx, e, h.Services[v])
 	}
 	return err
@@ -182,7 +162,7 @@ func needsEdit(svc *service.Service) bool {
 }
 
 // amend prepares the user's additions to a pod, and edits its manifest if only its flags and image differ.
-func amend(ctx context.Context, e Env, h *goal.Host, v model.Component) (enough bool, err error) {
+func amend(ctx context.Context, e remote.Env, h *goal.Host, v model.Component) (enough bool, err error) {
 	have, svc := e.Have.At(e.ID()), h.Services[v]
 	if have.Components[v].Disk.Is("") && !have.Move.Begun && len(svc.Files)+len(svc.Made.Sources) == 0 {
 		return false, nil
@@ -199,9 +179,9 @@ func amend(ctx context.Context, e Env, h *goal.Host, v model.Component) (enough 
 }
 
 // keepManifest backs up an existing manifest before kubeadm overwrites it.
-func keepManifest(ctx context.Context, e Env, v model.Component) error {
+func keepManifest(ctx context.Context, e remote.Env, v model.Component) error {
 	at := component.ManifestPath(e.Goal.Layout, v)
-	kept, err := sh(ctx, e, "back up "+at, `[ -e "$1" ] || exit 0
+	kept, err := remote.Sh(ctx, e, "back up "+at, `[ -e "$1" ] || exit 0
 d=$2/$(date -u +%Y%m%dT%H%M%SZ)${1%/*}; mkdir -p -m 700 "$2" && mkdir -p "$d" && cp -p "$1" "$d/" && echo "$d/${1##*/}"`,
 		at, e.Goal.Layout.Own.Kept)
 	if err == nil && kept != "" {
@@ -212,9 +192,9 @@ d=$2/$(date -u +%Y%m%dT%H%M%SZ)${1%/*}; mkdir -p -m 700 "$2" && mkdir -p "$d" &&
 
 // prepareAdditions checks that the sources of the user's volumes exist. It also moves aside the component's patches that are no longer desired,
 // because kubeadm applies every patch that it finds.
-func prepareAdditions(ctx context.Context, e Env, svc *service.Service) error {
+func prepareAdditions(ctx context.Context, e remote.Env, svc *service.Service) error {
 	wanted := lists.Map(svc.Files, func(f service.File) string { return path.Base(f.Path) })
-	out, err := sh(ctx, e, "move old patches aside", `cd "$1" 2>/dev/null || exit 0
+	out, err := remote.Sh(ctx, e, "move old patches aside", `cd "$1" 2>/dev/null || exit 0
 for f in "$3"*; do
 	[ -f "$f" ] || continue
 	case " $4 " in *" $f "*) continue ;; esac
@@ -231,7 +211,7 @@ done`, e.Goal.Layout.Kubelet.Patches, e.Goal.Layout.Own.Kept, svc.Name, strings.
 	if len(svc.Made.Sources) == 0 {
 		return nil
 	}
-	missing, err := sh(ctx, e, "check the volumes' sources", `for p; do [ -e "$p" ] || echo "$p"; done`, svc.Made.Sources...)
+	missing, err := remote.Sh(ctx, e, "check the volumes' sources", `for p; do [ -e "$p" ] || echo "$p"; done`, svc.Made.Sources...)
 	if err == nil && missing != "" {
 		err = fmt.Errorf("%s does not exist on %s, so its pod would never start; create it, or set pathType: "+
 			"DirectoryOrCreate (spec.components.%s.extraVolumes); nothing was changed", strings.Join(strings.Fields(missing), ", "), e.ID(), svc.Name)
@@ -240,12 +220,12 @@ done`, e.Goal.Layout.Kubelet.Patches, e.Goal.Layout.Own.Kept, svc.Name, strings.
 }
 
 // editManifest changes the flags and the image in a component's manifest, if nothing else differs. It reports whether that was enough.
-func editManifest(ctx context.Context, e Env, svc *service.Service) (bool, error) {
+func editManifest(ctx context.Context, e remote.Env, svc *service.Service) (bool, error) {
 	at, from := svc.Path(), []string{svc.Path()}
 	if e.Have.At(e.ID()).Move.Begun { // BeginMove has moved it aside
 		from = append(from, path.Join(e.Goal.Layout.Own.Stopped, path.Base(at)))
 	}
-	text, err := sh(ctx, e, "read the manifest", `for f; do [ ! -f "$f" ] || exec cat "$f"; done`, from...)
+	text, err := remote.Sh(ctx, e, "read the manifest", `for f; do [ ! -f "$f" ] || exec cat "$f"; done`, from...)
 	if err != nil || text == "" {
 		return false, err
 	}
@@ -254,23 +234,5 @@ func editManifest(ctx context.Context, e Env, svc *service.Service) (bool, error
 	if !is || edited == text && len(from) == 1 {
 		return is, nil
 	}
-	return true, write(ctx, e, []host.File{{Path: at, Content: []byte(edited), Mode: 0o600}})
-}
-
-// program returns the command that runs a binary on the step's host.
-func program(e Env, name string) string { return e.Goal.Binary(e.ID(), name) }
-
-// kubeadmConfig returns the configuration of an adopted cluster, which is the input of kubeadm's phases; nil if quorate generates that.
-func kubeadmConfig(ctx context.Context, e Env) ([]byte, error) {
-	if !e.Goal.Layout.Origins.AdoptedKubeadm() {
-		return nil, nil
-	}
-	c, err := e.API(ctx)
-	if err != nil {
-		if text, err := restoredKubeadm(ctx, e); err == nil {
-			return text, nil
-		}
-		return nil, fmt.Errorf("read the kubeadm configuration from the cluster: %w", err)
-	}
-	return c.KubeadmConfiguration(ctx)
+	return true, remote.Write(ctx, e, []host.File{{Path: at, Content: []byte(edited), Mode: 0o600}})
 }

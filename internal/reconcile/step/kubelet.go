@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"time"
 
@@ -12,9 +11,9 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/clone"
-	"quorate.dev/quorate/internal/render/component"
 )
 
 var kubelet = traits{
@@ -78,19 +77,19 @@ func (s Run) nodeReady(c model.Cluster, h model.Host) error {
 	if !c.Addons["rbac"].Known() || c.Addons["rbac"].Is(model.Installed{}) {
 		return errors.New("the RBAC rules for joining nodes are not applied yet")
 	}
-	way := s.Want.Via.Or(model.Route{})
+	route := s.Want.Via.Or(model.Route{})
 	switch {
-	case way.Kind == model.OwnServer:
+	case route.Kind == model.OwnServer:
 		if !slices.Contains(serving, s.ID) {
 			return errors.New("its local API server does not respond yet")
 		}
-	case way.Kind == model.SharedAddress:
-		if !c.Reaches(s.ID, way) {
+	case route.Kind == model.SharedAddress:
+		if !c.Reaches(s.ID, route) {
 			return errors.New("no load balancer has a responding API server yet")
 		}
-	case way.Kind != model.LocalBalancer:
-		if !way.Backends.Any(serving) {
-			return fmt.Errorf("none of the API servers that it should use responds (%s)", way)
+	case route.Kind != model.LocalBalancer:
+		if !route.Backends.Any(serving) {
+			return fmt.Errorf("none of the API servers that it should use responds (%s)", route)
 		}
 		if s.LeavesOurs(&h) {
 			return errors.New("the endpoint's name still resolves to a quorate load balancer there")
@@ -101,59 +100,34 @@ func (s Run) nodeReady(c model.Cluster, h model.Host) error {
 	case !h.Backends.Or(model.HostSet{}).Any(serving):
 		return errors.New("its node-local load balancer has no responding API server")
 	}
-	if way.Kind == model.LocalBalancer {
+	if route.Kind == model.LocalBalancer {
 		return precond.NamesServed(c, h.Backends.Or(model.HostSet{}), serving)
 	}
 	return nil
 }
 
-// firstCertificate issues a client certificate for a kubelet that has none; the kubelet then rotates it. A bootstrap token would be valid
-// for any node name, and a kubelet that starts before its API server could not use it.
-func firstCertificate(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
-	if e.Joined {
-		return nil, nil
-	}
-	first, err := kubeletCertificate(e, h)
-	if err != nil {
-		return nil, err
-	}
-	// Kubernetes does not approve requests for serving certificates, and kubectl logs and exec would fail until someone does.
-	if h.Inputs.Spec.KubeletConfiguration["serverTLSBootstrap"] == true && len(e.KubeletServing) == 0 {
-		serving := pki.KubeletServing(h.Node)
-		serving.Algorithm = h.Inputs.Spec.PKI.KeyAlgorithm
-		cert, key, err := pki.Issue(*e.Shared, serving, time.Now())
-		if err != nil {
-			return nil, err
-		}
-		if err := writeKubeletServing(ctx, e, cert, key); err != nil {
-			return nil, err
-		}
-	}
-	return []host.File{first}, linkKubeletCertificate(ctx, e, first, e.Goal.Layout.Kubelet.ClientPEM)
-}
-
 // reissueKubelet replaces the certificates that a kubelet rotates, if a CA that no longer signs has issued them. A separate step restarts
 // the kubelet.
-func reissueKubelet(ctx context.Context, e Env, h *goal.Host) error {
+func reissueKubelet(ctx context.Context, e remote.Env, h *goal.Host) error {
 	if h.Services[model.Kubelet] == nil {
 		return nil
 	}
 	if err := reissueKubeletServing(ctx, e, h); err != nil || !e.Shared.CA.Replaced(e.KubeletCert) {
 		return err
 	}
-	file, err := kubeletCertificate(e, h)
+	file, err := remote.KubeletCertificate(e, h)
 	if err != nil {
 		return err
 	}
-	if err := write(ctx, e, []host.File{file}); err != nil {
+	if err := remote.Write(ctx, e, []host.File{file}); err != nil {
 		return err
 	}
-	return linkKubeletCertificate(ctx, e, file, e.Goal.Layout.Kubelet.ClientPEM)
+	return remote.LinkKubeletCertificate(ctx, e, file, e.Goal.Layout.Kubelet.ClientPEM)
 }
 
 // reissueKubeletServing does so for the serving certificate that it has requested with serverTLSBootstrap. A new request would need
 // approval.
-func reissueKubeletServing(ctx context.Context, e Env, h *goal.Host) error {
+func reissueKubeletServing(ctx context.Context, e remote.Env, h *goal.Host) error {
 	if !e.Shared.Replaced(e.KubeletServing) {
 		return nil
 	}
@@ -165,32 +139,5 @@ func reissueKubeletServing(ctx context.Context, e Env, h *goal.Host) error {
 	if err != nil {
 		return err
 	}
-	return writeKubeletServing(ctx, e, cert, key)
-}
-
-func writeKubeletServing(ctx context.Context, e Env, cert, key []byte) error {
-	current := e.Goal.Layout.Kubelet.ServerPEM()
-	file := host.File{Path: path.Join(path.Dir(current), "kubelet-server-quorate.pem"), Content: slices.Concat(cert, key), Mode: 0o600,
-		Secret: true}
-	if err := write(ctx, e, []host.File{file}); err != nil {
-		return err
-	}
-	return linkKubeletCertificate(ctx, e, file, current)
-}
-
-// kubeletCertificate issues a client certificate for a host's kubelet.
-func kubeletCertificate(e Env, h *goal.Host) (host.File, error) {
-	if e.Shared == nil {
-		return host.File{}, errNoKeys
-	}
-	const lifetime = 365 * 24 * time.Hour
-	cert, key, err := pki.UserClient(*e.Shared, "system:node:"+h.Node.Name, []string{"system:nodes"}, lifetime, time.Now())
-	file, _ := component.KubeletClientFiles(e.Goal.Layout.Kubelet, cert, key)
-	return file, err
-}
-
-// linkKubeletCertificate points one of the kubelet's links for its current certificates to a file.
-func linkKubeletCertificate(ctx context.Context, e Env, file host.File, link string) error {
-	_, err := sh(ctx, e, "link "+link, `mkdir -p -m 755 "${2%/*}"; ln -sfn "${1##*/}" "$2"`, file.Path, link)
-	return err
+	return remote.WriteKubeletServing(ctx, e, cert, key)
 }

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
@@ -30,7 +31,7 @@ func TestKubeletWithoutANodeIsRestarted(t *testing.T) {
 		restarted = restarted || strings.Contains(string(script), "systemctl restart")
 		return hosttest.Framed(script, "output", "")
 	})
-	_ = first.Do(t.Context(), step.Env{Host: w1, Have: have, Goal: &goal.Goal{}}) // it then fails for lack of files to render
+	_ = first.Do(t.Context(), remote.Env{Host: w1, Have: have, Goal: &goal.Goal{}}) // it then fails for lack of files to render
 	if !restarted {
 		t.Error("the kubelet was not restarted")
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -20,17 +21,17 @@ done`
 
 // prepareProxy runs before kube-proxy starts. In nftables mode, it empties the chain of an endpoint that is gone, and deletes it later.
 // A new process takes that chain for complete, so pods could never reach an API server that has just restarted.
-func (s Run) prepareProxy(ctx context.Context, e Env) error {
+func (s Run) prepareProxy(ctx context.Context, e remote.Env) error {
 	if !slices.Contains(s.Set, model.KubeProxy) || e.Have.Hosts[s.ID].Components[model.KubeProxy].Disk.Is("") {
 		return nil
 	}
-	_, err := sh(ctx, e, "delete kube-proxy's unused chains", dropUnusedChains)
+	_, err := remote.Sh(ctx, e, "delete kube-proxy's unused chains", dropUnusedChains)
 	return err
 }
 
 // prepareProxyPods is prepareProxy for a recovery, and runs while no API server does. Each kube-proxy has seen the API servers stop, and
 // the kubelets replace its pod if the restored data has another. A node that fails is not worth stopping the recovery for.
-func prepareProxyPods(ctx context.Context, e Env) {
+func prepareProxyPods(ctx context.Context, e remote.Env) {
 	if !e.Goal.Layout.Origins[model.KubeProxy].Pod() {
 		return
 	}
@@ -41,7 +42,7 @@ func prepareProxyPods(ctx context.Context, e Env) {
 	_ = lists.InParallel(ctx, nodes, 32, func(ctx context.Context, id model.HostID) error {
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
-		if _, err := sh(ctx, Env{Host: e.On(id)}, "delete kube-proxy's unused chains", dropUnusedChains); err != nil {
+		if _, err := remote.Sh(ctx, remote.Env{Host: e.On(id)}, "delete kube-proxy's unused chains", dropUnusedChains); err != nil {
 			e.Say("warning: %v", err)
 		}
 		return nil

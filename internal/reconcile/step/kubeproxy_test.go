@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 // A recovery deletes the emptied chains on each node with a kube-proxy pod, and goes on if one fails.
@@ -24,16 +25,16 @@ func TestRecoveryPreparesProxyPods(t *testing.T) {
 		fakes[id].Reply("")
 	}
 	fakes["w1"].Down(errors.New("connection reset"))
-	var said string
-	prepareProxyPods(t.Context(), Env{Have: have, Goal: &goal.Goal{Layout: layout.Kubeadm()},
+	var output string
+	prepareProxyPods(t.Context(), remote.Env{Have: have, Goal: &goal.Goal{Layout: layout.Kubeadm()},
 		On:  func(id model.HostID) host.Host { return fakes[id] },
-		Say: func(format string, args ...any) { said += fmt.Sprintf(format, args...) }})
+		Say: func(format string, args ...any) { output += fmt.Sprintf(format, args...) }})
 	for id, want := range map[model.HostID]int{"w2": 1, "etcd1": 0} {
 		if ran := fakes[id].Ran(); len(ran) != want {
 			t.Errorf("%s ran %q", id, ran)
 		}
 	}
-	if !strings.Contains(said, "connection reset") {
-		t.Errorf("the warning is %q", said)
+	if !strings.Contains(output, "connection reset") {
+		t.Errorf("the warning is %q", output)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/clone"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -87,7 +88,7 @@ func (s RunKubeVIP) Interim(c *model.Cluster) {
 // deviceScript prints the interface through which the host reaches an address or name.
 const deviceScript = `ip -o route get "$(getent ahosts "$1" | awk '{ print $1; exit }')" | sed -n 's/.* dev \([^ ]*\).*/\1/p' | grep .`
 
-func (s RunKubeVIP) Do(ctx context.Context, e Env) error {
+func (s RunKubeVIP) Do(ctx context.Context, e remote.Env) error {
 	if s.pod.Running {
 		return s.restart(ctx, e)
 	} else if s.pod.Installed {
@@ -101,7 +102,7 @@ func (s RunKubeVIP) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return err
 	}
-	device, err := sh(ctx, e, "find the interface for "+s.vip.Address, deviceScript, s.vip.Address)
+	device, err := remote.Sh(ctx, e, "find the interface for "+s.vip.Address, deviceScript, s.vip.Address)
 	if err != nil {
 		return err
 	}
@@ -110,7 +111,7 @@ func (s RunKubeVIP) Do(ctx context.Context, e Env) error {
 	if err != nil {
 		return fmt.Errorf("%s of %s: %w", s.vip.Manifest, s.vip.Source, err)
 	}
-	missing, err := Absent(ctx, e.Host, mounted)
+	missing, err := remote.Absent(ctx, e.Host, mounted)
 	if err != nil {
 		return err
 	}
@@ -119,11 +120,11 @@ func (s RunKubeVIP) Do(ctx context.Context, e Env) error {
 			strings.Join(missing, ", "), s.ID, s.vip.Source)
 	}
 	// It may contain a BGP password.
-	return write(ctx, e, []host.File{{Path: s.vip.Manifest, Content: text, Mode: 0o600, Secret: true}})
+	return remote.Write(ctx, e, []host.File{{Path: s.vip.Manifest, Content: text, Mode: 0o600, Secret: true}})
 }
 
 // Evidence explains why the pod is not ready, such as an image that cannot be pulled.
-func (s RunKubeVIP) Evidence(ctx context.Context, e Env, since time.Time) Evidence {
+func (s RunKubeVIP) Evidence(ctx context.Context, e remote.Env, since time.Time) remote.Evidence {
 	c, err := e.API(ctx)
 	var pods []kubeapi.UnreadyPod
 	if err == nil {
@@ -131,13 +132,13 @@ func (s RunKubeVIP) Evidence(ctx context.Context, e Env, since time.Time) Eviden
 			since, 1)
 	}
 	if err != nil {
-		return Evidence{Lines: []string{"its pod could not be queried: " + err.Error()}}
+		return remote.Evidence{Lines: []string{"its pod could not be queried: " + err.Error()}}
 	}
-	return Evidence{Lines: lists.Map(pods, kubeapi.UnreadyPod.String)}
+	return remote.Evidence{Lines: lists.Map(pods, kubeapi.UnreadyPod.String)}
 }
 
 // Diagnose says where to look for the cause.
-func (s RunKubeVIP) Diagnose(context.Context, Env) string {
+func (s RunKubeVIP) Diagnose(context.Context, remote.Env) string {
 	return fmt.Sprintf("kube-vip is not running on %[1]s, which must be able to pull its image. Check its manifest in %[2]s, and its pod: "+
 		"kubectl get pods -A --field-selector spec.nodeName=%[1]s", s.ID, path.Dir(s.vip.Manifest))
 }
@@ -154,19 +155,19 @@ func sharesKubeVIP(c model.Cluster, id model.HostID) bool {
 }
 
 // restart ends kube-vip, after it has lost the address to another node if there is one. An instance for Services only keeps running.
-func (s RunKubeVIP) restart(ctx context.Context, e Env) error {
+func (s RunKubeVIP) restart(ctx context.Context, e remote.Env) error {
 	script := kubeVIPScript
 	if sharesKubeVIP(e.Have, s.ID) {
 		script = releaseKubeVIPScript
 	}
-	_, err := shDetached(ctx, e, "restart kube-vip", "kube-vip",
-		e.Goal.Layout.Script(script+"own_pids() { vip_pids; }\n"+foundRestartScript), "kube-vip")
+	_, err := remote.ShDetached(ctx, e, "restart kube-vip", "kube-vip",
+		e.Goal.Layout.Script(script+"own_pids() { vip_pids; }\n"+remote.RestartPodScript), "kube-vip")
 	return err
 }
 
 // releaseKubeVIP lets another node take over the address before the step restarts the API server. The script completes even if quorate is
 // killed, and the kubelet then starts kube-vip again.
-func (s Run) releaseKubeVIP(ctx context.Context, e Env) (err error) {
+func (s Run) releaseKubeVIP(ctx context.Context, e remote.Env) (err error) {
 	if s.rolls && slices.Contains(slices.Concat(s.Set, s.anew), model.APIServer) && sharesKubeVIP(e.Have, s.ID) {
 		_, err = host.Output(ctx, e.Host, host.Script{What: "move kube-vip's address to another node", Text: releaseKubeVIPScript,
 			Unit: "kube-vip"})

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 // loadedScript prints the peak memory in KiB and the bytes read from disk, for each process with one of the given names.
@@ -18,7 +19,7 @@ const loadedScript = `for p in $(own_pids "$@"); do grep -hE '^(VmHWM|read_bytes
 
 // loaded measures how much data the step's etcd or API server has loaded. Neither reports progress while it reads the database
 // or fills its caches.
-func (s Run) loaded(ctx context.Context, e Env) (bytes int64) {
+func (s Run) loaded(ctx context.Context, e remote.Env) (bytes int64) {
 	var names []string
 	for _, v := range slices.Concat(s.Set, s.anew) {
 		if v == model.Etcd || v == model.APIServer {
@@ -43,7 +44,7 @@ func (s Run) loaded(ctx context.Context, e Env) (bytes int64) {
 }
 
 // receiving returns the transfer of the database, if the step starts a learner.
-func (s Run) receiving(ctx context.Context, e Env) (_ etcd.Transfer, found bool) {
+func (s Run) receiving(ctx context.Context, e remote.Env) (_ etcd.Transfer, found bool) {
 	if s.Set[0] != model.Etcd || !e.Have.Hosts[s.ID].Etcd.Member.Is(model.Learner) {
 		return etcd.Transfer{}, false
 	}
@@ -55,7 +56,7 @@ func (s Run) receiving(ctx context.Context, e Env) (_ etcd.Transfer, found bool)
 }
 
 // follow reports a transfer's progress during await, and repeats await for as long as the transfer advances.
-func follow(ctx context.Context, e Env, t etcd.Transfer, await func()) {
+func follow(ctx context.Context, e remote.Env, t etcd.Transfer, await func()) {
 	var received atomic.Int64
 	defer t.Follow(host.WithProgress(ctx, func(done, total int64) {
 		if received.Store(done); e.Progress != nil {

@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/addon"
 )
 
@@ -35,15 +36,15 @@ func marked(h *model.Host) {
 // Interim implements plan.Step. The marker file is written atomically.
 func (s Mark) Interim(*model.Cluster) {}
 
-func (s Mark) Do(ctx context.Context, e Env) error { return write(ctx, e, marks(e)) }
+func (s Mark) Do(ctx context.Context, e remote.Env) error { return remote.Write(ctx, e, marks(e)) }
 
 // MarkHost runs the step Mark outside a plan.
-func MarkHost(ctx context.Context, e Env, id model.HostID) error {
+func MarkHost(ctx context.Context, e remote.Env, id model.HostID) error {
 	return Mark{onHost(id, nil)}.Do(ctx, e)
 }
 
 // marks returns a host's marker files. The cluster's marker file is last.
-func marks(e Env) (files []host.File) {
+func marks(e remote.Env) (files []host.File) {
 	own := e.Goal.Layout.Own
 	if e.Have.Hosts[e.ID()].Etcd.Data.Is(true) {
 		files = append(files, host.File{Path: own.Bootstrapped, Mode: 0o644})

@@ -5,6 +5,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -34,7 +35,7 @@ func (s MarkJoining) Effect(c *model.Cluster) {
 // Interim implements plan.Step. The marker file is written atomically.
 func (s MarkJoining) Interim(*model.Cluster) {}
 
-func (s MarkJoining) Do(ctx context.Context, e Env) error {
-	_, err := sh(ctx, e, "mark the host as joining", `install -D -m 0644 /dev/null `+e.Goal.Layout.Own.Bootstrapped)
+func (s MarkJoining) Do(ctx context.Context, e remote.Env) error {
+	_, err := remote.Sh(ctx, e, "mark the host as joining", `install -D -m 0644 /dev/null `+e.Goal.Layout.Own.Bootstrapped)
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -199,7 +200,7 @@ func stopStale(h *model.Host) {
 
 // listed finds the host in etcd's current member list: by peer URL, or by its observed member ID, because it may have moved or left the
 // file. Names do not count: a member that never started has none, and an adopted one may have another host's.
-func listed(ctx context.Context, e Env, c *etcd.Client, id model.HostID) (etcd.Member, bool, error) {
+func listed(ctx context.Context, e remote.Env, c *etcd.Client, id model.HostID) (etcd.Member, bool, error) {
 	members, err := c.Members(ctx)
 	if err != nil {
 		return etcd.Member{}, false, err
@@ -214,38 +215,15 @@ func listed(ctx context.Context, e Env, c *etcd.Client, id model.HostID) (etcd.M
 	return etcd.Member{}, false, nil
 }
 
-func leader(ctx context.Context, e Env, c *etcd.Client) (model.HostID, error) {
-	st, err := c.Status(ctx)
-	if err != nil {
-		return "", err
-	}
-	members, err := c.Members(ctx)
-	if err != nil {
-		return "", err
-	}
-	for _, m := range members {
-		if m.ID != st.Leader {
-			continue
-		}
-		for id, seen := range e.Listed { // an adopted member may not have its host's name
-			if seen.ID == m.ID {
-				return id, nil
-			}
-		}
-		return model.HostID(m.Name), nil
-	}
-	return "", errors.New("etcd currently has no leader")
-}
-
 // soon wraps etcd's two "too early" errors in ErrNotYet.
 func soon(err error) error {
 	if errors.Is(err, etcd.ErrNotCaughtUp) || errors.Is(err, etcd.ErrNotSettled) {
-		return fmt.Errorf("%w: %w", ErrNotYet, err)
+		return fmt.Errorf("%w: %w", remote.ErrNotYet, err)
 	}
 	return err
 }
 
-func (s AddLearner) Do(ctx context.Context, e Env) error {
+func (s AddLearner) Do(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
@@ -258,7 +236,7 @@ func (s AddLearner) Do(ctx context.Context, e Env) error {
 	return soon(err)
 }
 
-func (s Promote) Do(ctx context.Context, e Env) error {
+func (s Promote) Do(ctx context.Context, e remote.Env) error {
 	c, err := e.Etcd(ctx)
 	if err != nil {
 		return err
@@ -274,7 +252,7 @@ func (s Promote) Do(ctx context.Context, e Env) error {
 }
 
 // Do implements Action. If the member is the leader, it transfers leadership first, so that clients do not wait for an election.
-func (s RemoveMember) Do(ctx context.Context, e Env) error {
+func (s RemoveMember) Do(ctx context.Context, e remote.Env) error {
 	c, err := e.Etcd(ctx)
 	if err != nil {
 		return err
@@ -284,12 +262,12 @@ func (s RemoveMember) Do(ctx context.Context, e Env) error {
 		return err
 	}
 	// Save a snapshot first, so that the removal can be undone.
-	at, err := leader(ctx, e, c)
+	at, err := remote.Leader(ctx, e, c)
 	if err != nil {
 		return err
 	}
 	keeper := at
-	if voters := stayingVoters(e, s.ID); len(voters) > 0 {
+	if voters := remote.StayingVoters(e, s.ID); len(voters) > 0 {
 		keeper = voters[0] // not on a host that is being removed
 	}
 	h := e.On(keeper)
@@ -308,27 +286,27 @@ func (s RemoveMember) Do(ctx context.Context, e Env) error {
 		drain.Await(ctx, string(s.ID), staying, e.Say)
 	}
 	if at == s.ID {
-		if err := transferLeadership(ctx, e, s.ID, c); err != nil {
+		if err := remote.TransferLeadership(ctx, e, s.ID, c); err != nil {
 			return fmt.Errorf("transfer leadership before it is removed: %w", err)
 		}
 	}
 	return soon(c.Remove(ctx, m.ID))
 }
 
-func (s SetAside) Do(ctx context.Context, e Env) error {
+func (s SetAside) Do(ctx context.Context, e remote.Env) error {
 	at := e.Goal.Layout
 	services := []string{at.Unit(model.Etcd)}
 	for _, v := range stale(e.Have.Hosts[s.ID]) {
 		services = append(services, at.Unit(v))
 	}
-	kept, err := shDetached(ctx, e, "move old etcd data aside", "set-aside", service.Script(at, `k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)
+	kept, err := remote.ShDetached(ctx, e, "move old etcd data aside", "set-aside", service.Script(at, `k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)
 stop_services "$@"
 d=$k$AT_ETCD_DATA; mkdir -p -m 700 "$d"
 [ -e $AT_ETCD_DATA/member ] && mv $AT_ETCD_DATA/member "$d/"
 for f in $AT_ETCD_LOG/*.wal; do [ ! -f "$f" ] || { mkdir -p "$k$AT_ETCD_LOG" && mv "$f" "$k$AT_ETCD_LOG/"; }; done
 install -D -m 0644 /dev/null $AT_BOOTSTRAPPED; echo "$d"`), services...)
 	if err != nil {
-		return said(err)
+		return remote.WithStderr(err)
 	}
 	e.Keep("etcd data", kept)
 	return nil

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -91,7 +92,7 @@ func (s BeginMove) Interim(c *model.Cluster) {
 }
 
 // Do implements Action. The record comes first, because the files that show the previous address are about to change.
-func (s BeginMove) Do(ctx context.Context, e Env) error {
+func (s BeginMove) Do(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
@@ -115,7 +116,7 @@ func (s BeginMove) Do(ctx context.Context, e Env) error {
 	if err := s.rewrite(ctx, e, h); err != nil {
 		return err
 	}
-	_, err = sh(ctx, e, "record the move", `echo "begun $2" >>"$1"; sync "$1"`, own.Move, s.Want.Address)
+	_, err = remote.Sh(ctx, e, "record the move", `echo "begun $2" >>"$1"; sync "$1"`, own.Move, s.Want.Address)
 	return err
 }
 
@@ -123,7 +124,7 @@ func (s BeginMove) Do(ctx context.Context, e Env) error {
 var moveScript string
 
 // stop stops the control plane components. Those that clients can still reach get to finish their requests.
-func (s BeginMove) stop(ctx context.Context, e Env) error {
+func (s BeginMove) stop(ctx context.Context, e remote.Env) error {
 	have := e.Have.Hosts[s.ID]
 	gently := func(v model.Component) error {
 		if s.move.Gone || !have.Runs(v) || have.Components[v].Pod && !have.Runs(model.Kubelet) {
@@ -131,22 +132,22 @@ func (s BeginMove) stop(ctx context.Context, e Env) error {
 		}
 		script := moveScript + `stop_gently "$1"`
 		if v == model.APIServer && e.Goal.Layout.Origins.Adopted() { // it gives load balancers no notice
-			if err := gatePod(ctx, e); err != nil {
+			if err := remote.GatePod(ctx, e); err != nil {
 				return err
 			}
-			script = lingerScript + "\n" + script
+			script = remote.LingerScript + "\n" + script
 		}
-		_, err := shDetached(ctx, e, "stop "+v.String(), "move", service.Script(e.Goal.Layout, script), e.Goal.Layout.Unit(v))
-		return said(err)
+		_, err := remote.ShDetached(ctx, e, "stop "+v.String(), "move", service.Script(e.Goal.Layout, script), e.Goal.Layout.Unit(v))
+		return remote.WithStderr(err)
 	}
 	if err := gently(model.APIServer); err != nil {
 		return err
 	}
-	defer drainVoter(ctx, e, s.ID)()
+	defer remote.DrainVoter(ctx, e, s.ID)()
 	if err := gently(model.Etcd); err != nil {
 		return err
 	}
-	if err := stopServices(ctx, e, moving); err != nil {
+	if err := remote.StopServices(ctx, e, moving); err != nil {
 		return err
 	}
 	// A reboot would start them with the previous address. The step that starts a unit enables it again.
@@ -154,9 +155,9 @@ func (s BeginMove) stop(ctx context.Context, e Env) error {
 		svc := e.Goal.Host(s.ID).Services[v]
 		return svc != nil && svc.Unit != "" && !svc.IsPod() && have.Components[v].Disk.Not("")
 	})
-	_, err := sh(ctx, e, "disable its control plane components", `[ $# = 0 ] || systemctl disable -q --no-reload "$@"`,
+	_, err := remote.Sh(ctx, e, "disable its control plane components", `[ $# = 0 ] || systemctl disable -q --no-reload "$@"`,
 		lists.Map(units, e.Goal.Layout.Service)...)
-	return said(err)
+	return remote.WithStderr(err)
 }
 
 // FinishMove restarts kube-proxy and the network plugin on a host that has moved, and removes the record of the move.
@@ -198,7 +199,7 @@ func (s FinishMove) Effect(c *model.Cluster) {
 // Interim implements plan.Step. kube-proxy's rules stay in the kernel.
 func (s FinishMove) Interim(*model.Cluster) {}
 
-func (s FinishMove) Do(ctx context.Context, e Env) error {
+func (s FinishMove) Do(ctx context.Context, e remote.Env) error {
 	if s.Want.Roles.Node() {
 		if err := s.restartNetwork(ctx, e); err != nil {
 			return err
@@ -208,12 +209,12 @@ func (s FinishMove) Do(ctx context.Context, e Env) error {
 	if !s.move.Gone {
 		end = "finish_move"
 	}
-	_, err := sh(ctx, e, "record the end of the move", e.Goal.Layout.Script(moveScript+end))
+	_, err := remote.Sh(ctx, e, "record the end of the move", e.Goal.Layout.Script(moveScript+end))
 	return err
 }
 
 // restartNetwork waits until the Node has its new address, because kube-proxy and network plugins read it from there.
-func (s FinishMove) restartNetwork(ctx context.Context, e Env) error {
+func (s FinishMove) restartNetwork(ctx context.Context, e remote.Env) error {
 	c, err := e.API(ctx)
 	if err != nil {
 		return err
@@ -223,10 +224,10 @@ func (s FinishMove) restartNetwork(ctx context.Context, e Env) error {
 		return err
 	}
 	if s.move.From.Has(node.Address) && !s.move.NoNodeIP {
-		return fmt.Errorf("%w: its Node still has the address %s, which its kubelet reports (see --node-ip)", ErrNotYet, node.Address)
+		return fmt.Errorf("%w: its Node still has the address %s, which its kubelet reports (see --node-ip)", remote.ErrNotYet, node.Address)
 	}
 	if restartsProxy(e.Have.At(s.ID), s.Want) {
-		if _, err := sh(ctx, e, "restart kube-proxy", `systemctl restart "$1"`, e.Goal.Layout.Service(model.KubeProxy)); err != nil {
+		if _, err := remote.Sh(ctx, e, "restart kube-proxy", `systemctl restart "$1"`, e.Goal.Layout.Service(model.KubeProxy)); err != nil {
 			return err
 		}
 	}

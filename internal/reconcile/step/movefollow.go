@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/addon"
 )
 
@@ -34,7 +35,7 @@ func (s FollowMove) Effect(c *model.Cluster) {
 // Interim implements plan.Step. Only components that cannot reach the API restart.
 func (s FollowMove) Interim(*model.Cluster) {}
 
-func (s FollowMove) Do(ctx context.Context, e Env) error {
+func (s FollowMove) Do(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
@@ -54,11 +55,11 @@ func (s RestartNetwork) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Move.NetworkRestarted = h.Move.Active() })
 }
 
-func (s RestartNetwork) Do(ctx context.Context, e Env) error {
+func (s RestartNetwork) Do(ctx context.Context, e remote.Env) error {
 	if err := s.restartNetwork(ctx, e); err != nil {
 		return err
 	}
-	_, err := sh(ctx, e, "record the restart", `echo restarted >>"$1"`, e.Goal.Layout.Own.Move)
+	_, err := remote.Sh(ctx, e, "record the restart", `echo restarted >>"$1"`, e.Goal.Layout.Own.Move)
 	return err
 }
 

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -106,7 +107,7 @@ func (s DeleteNode) Effect(c *model.Cluster) {
 
 func (s DeleteNode) Interim(*model.Cluster) {}
 
-func (s ConfigureNode) Do(ctx context.Context, e Env) error {
+func (s ConfigureNode) Do(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
@@ -118,23 +119,13 @@ func (s ConfigureNode) Do(ctx context.Context, e Env) error {
 	if err := s.configure(ctx, e, h, c); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := register(ctx, e); err != nil {
+	if err := remote.RegisterNode(ctx, e); err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: the kubelet has not registered its node", ErrNotYet)
+	return fmt.Errorf("%w: the kubelet has not registered its node", remote.ErrNotYet)
 }
 
-// register restarts the host's kubelet so that it registers its node now. One that started before its API server retries only every 7 s,
-// and syncs its pods every 30 s; one whose Node was deleted never retries.
-func register(ctx context.Context, e Env) error {
-	_, err := sh(ctx, e, "restart the kubelet", `began=$(systemctl show -p ActiveEnterTimestampMonotonic --value "$1") # in µs
-read -r up rest </proc/uptime
-[ $((${up%.*} - ${began%??????})) -lt 10 ] || systemctl restart "$1"
-sleep 0.5 # it is asked again and again`, e.Goal.Layout.Service(model.Kubelet))
-	return err
-}
-
-func (s ConfigureNode) configure(ctx context.Context, e Env, h *goal.Host, c *kubeapi.Client) error {
+func (s ConfigureNode) configure(ctx context.Context, e remote.Env, h *goal.Host, c *kubeapi.Client) error {
 	if s.drained {
 		if err := readyAgain(ctx, c, h.Node.Name, e.Have.Hosts[s.ID].Components[model.Kubelet].Version); err != nil {
 			return err
@@ -161,18 +152,18 @@ func (s ConfigureNode) configure(ctx context.Context, e Env, h *goal.Host, c *ku
 func readyAgain(ctx context.Context, c *kubeapi.Client, name, kubelet string) error {
 	switch n, err := c.Node(ctx, name); {
 	case err != nil:
-		return fmt.Errorf("%w: %w", ErrNotYet, err)
+		return fmt.Errorf("%w: %w", remote.ErrNotYet, err)
 	case kubelet != "" && !precond.SameMinor(n.Version, kubelet):
-		return fmt.Errorf("%w: the new kubelet has not reported yet, so the node stays cordoned", ErrNotYet)
+		return fmt.Errorf("%w: the new kubelet has not reported yet, so the node stays cordoned", remote.ErrNotYet)
 	case !n.Ready:
-		return fmt.Errorf("%w: the node is not Ready, so it stays cordoned", ErrNotYet)
+		return fmt.Errorf("%w: the node is not Ready, so it stays cordoned", remote.ErrNotYet)
 	}
 	return nil
 }
 
 // Do also deletes the pods that are still bound to the node. Until the garbage collector does, 40 to 60 s later, no StatefulSet replaces
 // them, and they hold up DaemonSet rollouts. The Node goes first, so that no replacement is scheduled there.
-func (s DeleteNode) Do(ctx context.Context, e Env) error {
+func (s DeleteNode) Do(ctx context.Context, e remote.Env) error {
 	c, err := e.API(ctx)
 	if err != nil {
 		return err

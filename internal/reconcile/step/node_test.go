@@ -1,11 +1,9 @@
 package step
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"path"
 	"slices"
 	"strings"
@@ -13,29 +11,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes/scheme"
-	"k8s.io/client-go/rest"
 
-	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/remotetest"
 )
-
-// fakeAPI returns an Env.API whose server responds with the status code and object from respond.
-func fakeAPI(t *testing.T, respond func(*http.Request) (int, any)) func(context.Context) (*kubeapi.Client, error) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		code, object := respond(r)
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(code)
-		json.NewEncoder(w).Encode(object)
-	}))
-	t.Cleanup(server.Close)
-	client, err := rest.RESTClientFor(&rest.Config{Host: server.URL, ContentConfig: rest.ContentConfig{
-		GroupVersion: &corev1.SchemeGroupVersion, NegotiatedSerializer: scheme.Codecs.WithoutConversion()}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return func(context.Context) (*kubeapi.Client, error) { return &kubeapi.Client{Rest: client}, nil }
-}
 
 func TestDeleteNodeDeletesItsPods(t *testing.T) {
 	all := []string{"cp1", "db-0 (uid 1) in 0 s", "dns (uid 2) in 0 s"}
@@ -51,7 +31,7 @@ func TestDeleteNodeDeletesItsPods(t *testing.T) {
 		{name: "the Node stays", refused: "cp1", code: http.StatusForbidden, deletes: all[:1], fails: true},
 	} {
 		var deletes, notes []string
-		api := fakeAPI(t, func(r *http.Request) (int, any) {
+		api := remotetest.FakeAPI(t, func(r *http.Request) (int, any) {
 			if r.Method == http.MethodGet && r.URL.Query().Get("fieldSelector") == "spec.nodeName=cp1" {
 				return http.StatusOK, corev1.PodList{Items: []corev1.Pod{
 					{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db-0", UID: "1"}},
@@ -68,7 +48,7 @@ func TestDeleteNodeDeletesItsPods(t *testing.T) {
 			return http.StatusOK, nil
 		})
 		say := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
-		err := DeleteNode{on: onHost("cp1", &model.Host{})}.Do(t.Context(), Env{API: api, Say: say})
+		err := DeleteNode{on: onHost("cp1", &model.Host{})}.Do(t.Context(), remote.Env{API: api, Say: say})
 		noted := strings.Contains(strings.Join(notes, ""), "to the garbage collector")
 		if !slices.Equal(deletes, c.deletes) || (err != nil) != c.fails || noted != c.notes {
 			t.Errorf("%s: deleted %q, noted %q, error %v", c.name, deletes, notes, err)

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/wait"
 )
@@ -39,7 +40,7 @@ var packagesScript string
 // busyEvery is the interval between checks for a running package manager.
 const busyEvery = 3 * time.Second
 
-func (s Packages) Do(ctx context.Context, e Env) error {
+func (s Packages) Do(ctx context.Context, e remote.Env) error {
 	lacks := e.Have.Hosts[s.ID].Packages.Or(model.Set[string]{})
 	var debian, redhat []string
 	for _, n := range e.Goal.NeedsOf(s.ID) {
@@ -67,14 +68,14 @@ done`
 
 // alone waits until no other process is using the package manager, as one often is in a new machine's first minutes, and tells the
 // operator.
-func alone(ctx context.Context, e Env, text string) error {
-	for said := ""; ; {
+func alone(ctx context.Context, e remote.Env, text string) error {
+	for output := ""; ; {
 		who, err := host.Output(ctx, e.Host, host.Script{What: "check for a running package manager", Text: text + "\nbusy"})
 		if who = strings.TrimSpace(who); err != nil || who == "" {
 			return err
 		}
-		if who != said {
-			said = who
+		if who != output {
+			output = who
 			e.Say("%s: waiting for %s to finish before installing packages; no action is needed", e.Host.Name(), who)
 		}
 		if !wait.Sleep(ctx, busyEvery) {

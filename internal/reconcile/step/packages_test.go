@@ -19,9 +19,9 @@ func shell(t *testing.T, apt, call string) (string, error) {
 	testenv.WriteFile(t, filepath.Join(dir, "apt-get"), "#!/bin/sh\necho \"$*\" >>"+dir+"/calls\n"+apt, 0o755)
 	cmd := exec.Command("sh", "-c", packagesScript+"\n"+call)
 	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "AT_PACKAGE_LOCKS="+os.Getenv("AT_PACKAGE_LOCKS"))
-	said, err := cmd.CombinedOutput()
+	output, err := cmd.CombinedOutput()
 	calls, _ := os.ReadFile(filepath.Join(dir, "calls"))
-	return fmt.Sprintf("%s%d calls", said, strings.Count(string(calls), "\n")), err
+	return fmt.Sprintf("%s%d calls", output, strings.Count(string(calls), "\n")), err
 }
 
 // An unreachable package mirror is reported, along with what is missing. If the package lists are merely outdated, the installation is
@@ -42,9 +42,9 @@ exit 100`, "its package mirror does not respond (Could not connect to deb.exampl
 			true},
 		{"unknown", `echo "E: Unable to locate package nft"; exit 100`, "E: Unable to locate package nft\n", true},
 	} {
-		said, err := shell(t, c.apt, `get "curl nftables" "curl nftables"`)
-		if (err != nil) != c.fails || !strings.Contains(said, c.want) {
-			t.Errorf("%s: %v: %s", c.name, err, said)
+		output, err := shell(t, c.apt, `get "curl nftables" "curl nftables"`)
+		if (err != nil) != c.fails || !strings.Contains(output, c.want) {
+			t.Errorf("%s: %v: %s", c.name, err, output)
 		}
 	}
 }
@@ -57,13 +57,13 @@ func TestPackagesBusy(t *testing.T) {
 	}
 	defer lock.Close()
 	t.Setenv("AT_PACKAGE_LOCKS", "/nowhere "+lock.Name())
-	if said, err := shell(t, "", "busy"); err != nil || said != "0 calls" {
-		t.Errorf("free: %v: %s", err, said)
+	if output, err := shell(t, "", "busy"); err != nil || output != "0 calls" {
+		t.Errorf("free: %v: %s", err, output)
 	}
 	if err := syscall.FcntlFlock(lock.Fd(), syscall.F_SETLK, &syscall.Flock_t{Type: syscall.F_WRLCK}); err != nil {
 		t.Fatal(err)
 	}
-	if said, err := shell(t, "", "busy"); err != nil || !strings.HasSuffix(said, fmt.Sprintf("(process %d)\n0 calls", os.Getpid())) {
-		t.Errorf("held: %v: %s", err, said)
+	if output, err := shell(t, "", "busy"); err != nil || !strings.HasSuffix(output, fmt.Sprintf("(process %d)\n0 calls", os.Getpid())) {
+		t.Errorf("held: %v: %s", err, output)
 	}
 }

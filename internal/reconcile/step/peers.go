@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -42,7 +43,7 @@ func (s UpdatePeer) Effect(c *model.Cluster) {
 
 func (s UpdatePeer) Interim(*model.Cluster) {}
 
-func (s UpdatePeer) Do(ctx context.Context, e Env) error {
+func (s UpdatePeer) Do(ctx context.Context, e remote.Env) error {
 	c, err := e.Etcd(ctx)
 	if err != nil { // it is the only member
 		if c, err = e.EtcdOn(ctx, s.ID); err != nil {
@@ -105,7 +106,7 @@ func (s AddRedirect) Effect(c *model.Cluster) {
 // Interim implements plan.Step. The table is replaced atomically.
 func (s AddRedirect) Interim(*model.Cluster) {}
 
-func (s AddRedirect) Do(ctx context.Context, e Env) error {
+func (s AddRedirect) Do(ctx context.Context, e remote.Env) error {
 	self, err := netip.ParseAddr(s.Want.Address)
 	args, to := []string{e.Goal.Host(s.ID).Inputs.Interface}, [][2]netip.Addr{}
 	for _, rule := range s.rules.List() {
@@ -120,7 +121,7 @@ func (s AddRedirect) Do(ctx context.Context, e Env) error {
 	at := e.Goal.Layout
 	_, err = host.Output(ctx, e.Host, host.Script{What: "redirect etcd's peer traffic", Text: at.Script("set -eu\n" + etcd.AddRedirect),
 		Args: args, Stdin: strings.NewReader(etcd.Redirect(at.Etcd, self, to))})
-	return said(err)
+	return remote.WithStderr(err)
 }
 
 // RemoveRedirect reverts AddRedirect.
@@ -146,8 +147,8 @@ func (s RemoveRedirect) Effect(c *model.Cluster) {
 
 func (s RemoveRedirect) Interim(*model.Cluster) {}
 
-func (s RemoveRedirect) Do(ctx context.Context, e Env) error {
-	_, err := sh(ctx, e, "remove the redirect of etcd's peer traffic", e.Goal.Layout.Script(etcd.RemoveRedirect))
+func (s RemoveRedirect) Do(ctx context.Context, e remote.Env) error {
+	_, err := remote.Sh(ctx, e, "remove the redirect of etcd's peer traffic", e.Goal.Layout.Script(etcd.RemoveRedirect))
 	return err
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/component"
 )
 
@@ -24,11 +25,11 @@ func (Run) podNetworkReady(c model.Cluster, h model.Host) error {
 }
 
 // dropTunnel deletes the VXLAN link of a host that moves, because the link keeps its local address. The pod network then creates a new one.
-func dropTunnel(ctx context.Context, e Env, r Request) (err error) {
+func dropTunnel(ctx context.Context, e remote.Env, r Request) (err error) {
 	const v = model.PodNetwork
 	have := e.Have.At(e.ID())
 	if have.Move.Active() && slices.Contains(r.Set, v) && !model.Same(have.Components[v].Running, r.Want.Components[v].Running) {
-		_, err = sh(ctx, e, "delete "+component.TunnelLink, `ip link delete "$1" 2>/dev/null || true`, component.TunnelLink)
+		_, err = remote.Sh(ctx, e, "delete "+component.TunnelLink, `ip link delete "$1" 2>/dev/null || true`, component.TunnelLink)
 	}
 	return err
 }

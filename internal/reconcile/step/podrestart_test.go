@@ -1,31 +1,16 @@
 package step
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"testing"
 
-	"quorate.dev/quorate/internal/config/layout"
-	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
-	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/node/service"
-	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote/remotetest"
 	"quorate.dev/quorate/internal/util/testenv"
 )
-
-// recording returns an environment whose host accepts every script, and the scripts that it has received.
-func recording() (Env, *[]string) {
-	h, scripts := hosttest.New("cp1"), new([]string)
-	h.Handle(func(_ context.Context, c host.Cmd, stdin []byte) (host.Result, error) {
-		*scripts = append(*scripts, strings.Join(c.Args, " ")+string(stdin))
-		return hosttest.Framed(stdin, "output", "")
-	})
-	g := &goal.Goal{Layout: layout.Kubeadm(), File: &spec.Cluster{}, Hosts: map[model.HostID]*goal.Host{"cp1": {}}}
-	return Env{Host: h, Have: model.New("t"), Goal: g, Keep: func(string, string) {}}, scripts
-}
 
 func indexOf(scripts []string, text string) int {
 	return slices.IndexFunc(scripts, func(s string) bool { return strings.Contains(s, text) })
@@ -33,7 +18,7 @@ func indexOf(scripts []string, text string) int {
 
 // The gate of an adopted API server opens when the new server is ready, which it cannot be while the kubelet is stopped.
 func TestGateIsAwaitedAfterTheKubeletStarts(t *testing.T) {
-	e, scripts := recording()
+	e, scripts := remotetest.Recording()
 	api := []model.Component{model.APIServer}
 	r := Request{Want: &model.Host{}, Set: api, Pods: api}
 	if err := writeManifest(t.Context(), e, r, host.File{Path: "/kube-apiserver.yaml", Mode: 0o600}, true); err != nil {
@@ -49,7 +34,7 @@ func TestGateIsAwaitedAfterTheKubeletStarts(t *testing.T) {
 
 // A restart job stops a process that is newer than its manifest, so it must run before the new API server has started.
 func TestGateIsAwaitedAfterTheRestartJob(t *testing.T) {
-	e, scripts := recording()
+	e, scripts := remotetest.Recording()
 	running := &model.Host{Reached: model.Is(true)}
 	running.Components[model.APIServer] = model.ComponentState{Pod: true, Running: model.Is("old")}
 	e.Have.Edit("cp1", func(h *model.Host) { *h = *running })
@@ -65,7 +50,7 @@ func TestGateIsAwaitedAfterTheRestartJob(t *testing.T) {
 
 // The old kubelet must not see the new manifests, and the pods that the new one has started must not be stopped again.
 func TestPodsThatChangeWithTheKubeletStartOnce(t *testing.T) {
-	e, scripts := recording()
+	e, scripts := remotetest.Recording()
 	want := &model.Host{}
 	want.Components[model.Scheduler].Pod = true
 	r := Request{Want: want, Set: []model.Component{model.Kubelet, model.Scheduler}, Pods: []model.Component{model.Scheduler}}

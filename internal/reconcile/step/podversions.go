@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/util/lists"
@@ -70,54 +71,35 @@ func podsSettled(o on, h *model.Host) error {
 	return nil
 }
 
-// anewScript stops static pods in the given order while the kubelet is stopped. The kubelet is started again even if the script fails.
-var anewScript = service.Workloads + `trap 'systemctl daemon-reload; systemctl start --no-block $UNIT_KUBELET' EXIT
-systemctl stop quorate-hold.timer 2>/dev/null || true
-systemctl stop $UNIT_KUBELET
-crictl="$AT_BIN/crictl -r unix://$AT_CONTAINERD_SOCKET -i unix://$AT_CONTAINERD_SOCKET -t 40s"
-for n; do
-	t=30 # as kubeadm sets an API server up it takes no more requests at once, and then waits for watches that never end
-	[ "$n" != $UNIT_API_SERVER ] || grep -qsa -e --shutdown- "/proc/$(own_pids "$n" | head -n 1)/cmdline" || t=5
-	if [ ! -x $AT_BIN/crictl ]; then # an adopted host
-		for p in $(own_pids "$n"); do
-			kill "$p" || continue
-			timeout $t tail -s 0.1 --pid="$p" -f /dev/null || kill -9 "$p" || true
-		done
-		continue
-	fi
-	ids=$(own_containers "$n" $crictl)
-	[ -z "$ids" ] || $crictl stop -t $t $ids >/dev/null
-done`
-
-// holdKubeletScript keeps the kubelet from seeing a new manifest until anewScript has run, for at most a minute.
+// holdKubeletScript keeps the kubelet from seeing a new manifest until StopPodsScript has run, for at most a minute.
 const holdKubeletScript = `systemctl stop quorate-hold.timer 2>/dev/null || true
 systemd-run -q --collect --unit=quorate-hold --on-active=60 --timer-property=AccuracySec=1s systemctl start $UNIT_KUBELET
 systemctl stop $UNIT_KUBELET`
 
 // holdKubelet stops the kubelet before a manifest changes, if its pods are about to restart with it.
-func holdKubelet(ctx context.Context, e Env, r Request) (err error) {
+func holdKubelet(ctx context.Context, e remote.Env, r Request) (err error) {
 	if len(r.Pods) > 0 && slices.ContainsFunc(r.Set, func(v model.Component) bool { return r.Want.Components[v].Pod }) {
-		_, err = sh(ctx, e, "pause the kubelet", e.Goal.LayoutOn(e.ID()).Script(holdKubeletScript))
+		_, err = remote.Sh(ctx, e, "pause the kubelet", e.Goal.LayoutOn(e.ID()).Script(holdKubeletScript))
 	}
 	return err
 }
 
 // hastenKubelet saves a running kubelet's retry delay for the static pods whose manifests the step is about to change.
-func hastenKubelet(ctx context.Context, e Env, r Request) (err error) {
+func hastenKubelet(ctx context.Context, e remote.Env, r Request) (err error) {
 	have, at := e.Have.At(e.ID()), e.Goal.LayoutOn(e.ID())
 	changing := lists.Where(r.Set, func(v model.Component) bool {
 		is := have.Components[v]
 		return is.Pod && is.Disk.Not("") && !model.Same(is.Disk, r.Want.Components[v].Disk)
 	})
 	if len(changing) > 0 && len(r.Pods) == 0 {
-		_, err = sh(ctx, e, "watch the old static pods", service.Pods(at).RetryWhenTerminated(), lists.Map(changing, at.Unit)...)
+		_, err = remote.Sh(ctx, e, "watch the old static pods", service.Pods(at).RetryWhenTerminated(), lists.Map(changing, at.Unit)...)
 	}
 	return err
 }
 
 // restartWithPods restarts the kubelet together with its static pods, and stops clients before their servers. It completes even if
 // quorate is killed.
-func restartWithPods(ctx context.Context, e Env, r Request) error {
+func restartWithPods(ctx context.Context, e remote.Env, r Request) error {
 	if len(r.Pods) == 0 {
 		return nil
 	}
@@ -126,9 +108,9 @@ func restartWithPods(ctx context.Context, e Env, r Request) error {
 	for _, v := range slices.Backward(r.Pods) {
 		names = append(names, at.Unit(v))
 	}
-	_, err := shDetached(ctx, e, "stop the static pods", "static-pods", at.Script(anewScript), names...)
+	_, err := remote.ShDetached(ctx, e, "stop the static pods", "static-pods", at.Script(remote.StopPodsScript), names...)
 	if err == nil && r.Set[0] == model.APIServer {
-		err = awaitGate(ctx, e)
+		err = remote.AwaitGate(ctx, e)
 	}
 	return err
 }

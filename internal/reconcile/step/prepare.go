@@ -14,6 +14,8 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/sibling"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -124,7 +126,7 @@ case $last in /*) cp -p $AT_SYSCTLS $AT_SYSCTLS_LAST ;; esac`
 const namesScript = `grep -q '^# BEGIN quorate' /etc/hosts || rm -f $AT_NAMES_HOOK $AT_NAMES_UNIT $AT_NAMES
 systemctl daemon-reload`
 
-func (s System) Do(ctx context.Context, e Env) error {
+func (s System) Do(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
@@ -136,27 +138,27 @@ func (s System) Do(ctx context.Context, e Env) error {
 }
 
 // enter writes the host's system files and the extra ones in more, and returns the previous content of its hosts file.
-func (s System) enter(ctx context.Context, e Env, h *goal.Host, more []host.File) (string, error) {
+func (s System) enter(ctx context.Context, e remote.Env, h *goal.Host, more []host.File) (string, error) {
 	old, err := e.Host.ReadFile(ctx, goal.HostsPath)
 	if err != nil {
 		return "", err
 	}
 	names := host.File{Path: goal.HostsPath, Content: []byte(topology.MergeHosts(string(old), h.System.HostsBlock)), Mode: 0o644}
-	if err = write(ctx, e, slices.Concat(h.System.Files, []host.File{names}, more)); err == nil && h.System.CloudInit {
-		_, err = sh(ctx, e, "reload systemd", e.Goal.Layout.Script(namesScript))
+	if err = remote.Write(ctx, e, slices.Concat(h.System.Files, []host.File{names}, more)); err == nil && h.System.CloudInit {
+		_, err = remote.Sh(ctx, e, "reload systemd", e.Goal.Layout.Script(namesScript))
 	}
 	return string(old), err
 }
 
 // names writes only the host names and the marker files, on an adopted host.
-func (s System) names(ctx context.Context, e Env, h *goal.Host) error {
+func (s System) names(ctx context.Context, e remote.Env, h *goal.Host) error {
 	_, err := s.enter(ctx, e, h, marks(e))
 	return err
 }
 
 // settings applies all system settings.
-func (s System) settings(ctx context.Context, e Env, h *goal.Host) error {
-	carried, err := filesToJoin(ctx, e, h)
+func (s System) settings(ctx context.Context, e remote.Env, h *goal.Host) error {
+	carried, err := sibling.FilesToJoin(ctx, e, h)
 	if err != nil {
 		return err
 	}
@@ -167,14 +169,14 @@ func (s System) settings(ctx context.Context, e Env, h *goal.Host) error {
 	if err := s.restartProxy(ctx, e, old, h.System.HostsBlock); err != nil {
 		return err
 	}
-	reportCopied(e, carried)
+	sibling.ReportCopied(e, carried)
 	// modprobe may fail for a module that is built in, or was loaded by a container's host. What matters is that its sysctls exist.
-	_, err = sh(ctx, e, "apply the kernel settings", e.Goal.Layout.Script(settingsScript),
+	_, err = remote.Sh(ctx, e, "apply the kernel settings", e.Goal.Layout.Script(settingsScript),
 		slices.Concat(h.System.Modules, slices.Sorted(maps.Keys(h.System.Sysctls)))...)
 	return err
 }
 
-func (s Binaries) Do(ctx context.Context, e Env) error {
+func (s Binaries) Do(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
@@ -189,9 +191,9 @@ func (s Binaries) Do(ctx context.Context, e Env) error {
 }
 
 // install places the binaries in the host's store, and links to them.
-func (s Binaries) install(ctx context.Context, e Env, h *goal.Host) error {
+func (s Binaries) install(ctx context.Context, e remote.Env, h *goal.Host) error {
 	paths := slices.Sorted(maps.Keys(h.Binaries))
-	where, err := place(ctx, e, lists.Map(paths, func(at string) artifact.File { return h.Binaries[at] }))
+	where, err := remote.Place(ctx, e, lists.Map(paths, func(at string) artifact.File { return h.Binaries[at] }))
 	if err != nil {
 		return err
 	}
@@ -204,33 +206,16 @@ func (s Binaries) install(ctx context.Context, e Env, h *goal.Host) error {
 			args[len(args)-1] = "there" // the step that restarts its component switches it
 		}
 	}
-	if _, err = sh(ctx, e, "link binaries", linkScript, args...); err != nil {
+	if _, err = remote.Sh(ctx, e, "link binaries", remote.LinkScript, args...); err != nil {
 		return err
 	}
 	// Compute their digests now, while there is time, rather than in the next observation.
-	_, err = sh(ctx, e, "compute checksums", e.Goal.Layout.Script(service.DigestScript+labelScript+`digests "$@" >/dev/null`),
+	_, err = remote.Sh(ctx, e, "compute checksums", e.Goal.Layout.Script(service.DigestScript+remote.LabelScript+`digests "$@" >/dev/null`),
 		slices.Collect(maps.Values(where))...)
 	return err
 }
 
-// labelScript labels files as executables under SELinux, where systemd starts nothing that has the label of /var/lib. A read-only store
-// must be labelled by its owner.
-const labelScript = `if [ -e /sys/fs/selinux/enforce ]; then for p; do [ ! -w "$p" ] || chcon -t bin_t "$p" || true; done; fi
-`
-
-// linkScript creates symlinks from arguments of the form LINK TARGET KEEP .... Each is renamed over the old one, so that the binary is
-// never missing. A correct link is left alone, and so is any working one if KEEP is not empty.
-const linkScript = `while [ $# -gt 0 ]; do
-	if [ -n "$3" ] && [ -s "$1" ]; then :
-	elif [ ! -L "$1" ] || [ "$(readlink "$1")" != "$2" ]; then
-		[ -d "${1%/*}" ] || mkdir -p "${1%/*}"
-		ln -sfn "$2" "$1.new"
-		mv -fT "$1.new" "$1"
-	fi
-	shift 3
-done`
-
-func (s Images) Do(ctx context.Context, e Env) error {
+func (s Images) Do(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
@@ -244,16 +229,16 @@ func (s Images) Do(ctx context.Context, e Env) error {
 	return s.importMissing(ctx, e, h)
 }
 
-func (s Images) imports(ctx context.Context, e Env, h *goal.Host, f artifact.File, images ...string) error {
-	where, err := place(ctx, e, []artifact.File{f})
+func (s Images) imports(ctx context.Context, e remote.Env, h *goal.Host, f artifact.File, images ...string) error {
+	where, err := remote.Place(ctx, e, []artifact.File{f})
 	if err != nil {
 		return err
 	}
 	if at := h.Inputs.Layout; at.CRIO {
-		_, err = shDetached(ctx, e, "import images", "images", at.Script(crioImagesText), append([]string{where[f.Name]}, images...)...)
+		_, err = remote.ShDetached(ctx, e, "import images", "images", at.Script(crioImagesText), append([]string{where[f.Name]}, images...)...)
 		return err
 	}
-	_, err = shDetached(ctx, e, "import images", "images", `"$1" -n k8s.io images import --local "$2" >/dev/null`,
+	_, err = remote.ShDetached(ctx, e, "import images", "images", `"$1" -n k8s.io images import --local "$2" >/dev/null`,
 		e.Goal.Layout.Binary("ctr"), where[f.Name])
 	return err
 }

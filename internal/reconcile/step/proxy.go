@@ -8,13 +8,14 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 //go:embed proxy.sh
 var proxyScript string
 
 // updateProxy sets the desired API servers in a worker's adopted proxy, and reloads it without dropping a connection.
-func updateProxy(ctx context.Context, e Env, r Request) error {
+func updateProxy(ctx context.Context, e remote.Env, r Request) error {
 	at := e.Goal.Layout
 	config := at.Nginx.Config
 	old, err := e.Host.ReadFile(ctx, config)
@@ -36,9 +37,9 @@ func updateProxy(ctx context.Context, e Env, r Request) error {
 	if _, err := e.Host.WriteFiles(ctx, []host.File{{Path: staged, Content: []byte(text), Mode: 0o600}}); err != nil {
 		return err
 	}
-	kept, err := shDetached(ctx, e, "update the servers in "+config, "update-proxy", at.Script(proxyScript), config, staged)
+	kept, err := remote.ShDetached(ctx, e, "update the servers in "+config, "update-proxy", at.Script(proxyScript), config, staged)
 	if err != nil {
-		return said(err)
+		return remote.WithStderr(err)
 	}
 	e.Keep(config, kept)
 	return nil

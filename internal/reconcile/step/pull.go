@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/plain"
 )
@@ -24,7 +25,7 @@ const (
 )
 
 // importMissing gives a node the images that it lacks and no others. Those with the cluster's own names are pulled if possible.
-func (s Images) importMissing(ctx context.Context, e Env, h *goal.Host) error {
+func (s Images) importMissing(ctx context.Context, e remote.Env, h *goal.Host) error {
 	missing := s.lacks(e, h.Images)
 	if s.Want.ImageSource != "" {
 		var err error
@@ -58,7 +59,7 @@ func (s Images) importMissing(ctx context.Context, e Env, h *goal.Host) error {
 }
 
 // oneByOne imports images under the cluster's own names.
-func (s Images) oneByOne(ctx context.Context, e Env, h *goal.Host, missing []string) error {
+func (s Images) oneByOne(ctx context.Context, e remote.Env, h *goal.Host, missing []string) error {
 	for _, image := range missing {
 		f, ok := h.Built.Single[image]
 		if !ok {
@@ -79,7 +80,7 @@ func (s Images) oneByOne(ctx context.Context, e Env, h *goal.Host, missing []str
 }
 
 // tryPulls returns the images that the node could not pull. A repository that fails is not tried again, unless it merely lacks an image.
-func (s Images) tryPulls(ctx context.Context, e Env, h *goal.Host, images []string) (missing []string, err error) {
+func (s Images) tryPulls(ctx context.Context, e remote.Env, h *goal.Host, images []string) (missing []string, err error) {
 	deadline, failed := time.Now().Add(pullLimit), map[string]string{}
 	seconds := func(d time.Duration) string { return strconv.Itoa(max(1, int(d.Seconds()))) }
 	for _, image := range images {

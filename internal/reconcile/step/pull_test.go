@@ -16,6 +16,8 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/remotetest"
 )
 
 func TestPullScript(t *testing.T) {
@@ -56,18 +58,18 @@ func TestTryPullsGivesUpOnARepositoryThatFails(t *testing.T) {
 		}
 		return host.Result{}, fmt.Errorf("unexpected command %q", c.Args)
 	})
-	var said []string
+	var output []string
 	var s Images
 	s.ID = "w1"
-	e := Env{Host: node, Say: func(format string, args ...any) { said = append(said, fmt.Sprintf(format, args...)) }}
+	e := remote.Env{Host: node, Say: func(format string, args ...any) { output = append(output, fmt.Sprintf(format, args...)) }}
 	missing, err := s.tryPulls(t.Context(), e, &goal.Host{}, []string{"a/new:1", "a/old:1", "b/x:1", "b/y:1"})
-	if err != nil || !slices.Equal(missing, []string{"a/new:1", "b/x:1", "b/y:1"}) || len(said) != 4 || said[1] != "w1: pulled a/old:1" {
-		t.Errorf("missing %v, said %q: %v", missing, said, err)
+	if err != nil || !slices.Equal(missing, []string{"a/new:1", "b/x:1", "b/y:1"}) || len(output) != 4 || output[1] != "w1: pulled a/old:1" {
+		t.Errorf("missing %v, said %q: %v", missing, output, err)
 	}
 }
 
 func TestOnlyMissingImagesAreImported(t *testing.T) {
-	e, scripts := recording()
+	e, scripts := remotetest.Recording()
 	e.Have.Edit("cp1", func(h *model.Host) { h.Images = model.Is(model.SetOf("etcd:1", "flannel:1")) })
 	e.Goal.Artifacts.PluginImages = []string{"flannel:1"}
 	h := &goal.Host{Images: []string{"etcd:1", "flannel:1", "kube-proxy:2"}}

@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 func recorder(have *model.Host, at on, _ model.Cluster) []plan.Step {
@@ -67,18 +68,18 @@ echo "the history recorder does not start:" >&2
 journalctl -qu "$unit" -n 5 -o cat >&2
 exit 1`
 
-func (s InstallRecorder) Do(ctx context.Context, e Env) error {
+func (s InstallRecorder) Do(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}
 	run := func(name, text string) (string, error) {
-		return sh(ctx, e, name, e.Goal.Layout.Script(keeperText+text))
+		return remote.Sh(ctx, e, name, e.Goal.Layout.Script(keeperText+text))
 	}
 	if _, err := run("remove the history recorder", "no_recorder"); err != nil || !s.Want.Recorder.Valid {
 		return err
 	}
-	if err := write(ctx, e, e.Goal.RecorderFiles(h)); err != nil {
+	if err := remote.Write(ctx, e, e.Goal.RecorderFiles(h)); err != nil {
 		return err
 	}
 	text, err := run("start the history recorder", "mkdir -p -m 700 $AT_HISTORY_DIR\n"+startRecorder)

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -24,10 +25,10 @@ var recoverScript string
 
 // recovering runs a subcommand of recover.sh. Given a unit name, it keeps running if the connection is lost, and a repeated call waits
 // for it.
-func recovering(ctx context.Context, e Env, unit, doing, verb string, args ...string) (string, error) {
+func recovering(ctx context.Context, e remote.Env, unit, doing, verb string, args ...string) (string, error) {
 	text, args := recoverScript, append([]string{verb}, args...)
 	if verb == "stage" && e.Recovery.From == "" && e.Goal.Layout.Origins.Cloned(model.Etcd) {
-		u, err := readUnit(ctx, e.Host, e.Goal.Layout.Service(model.Etcd), model.Etcd)
+		u, err := remote.ReadUnit(ctx, e.Host, e.Goal.Layout.Service(model.Etcd), model.Etcd)
 		if err != nil {
 			return "", err
 		}
@@ -39,7 +40,7 @@ func recovering(ctx context.Context, e Env, unit, doing, verb string, args ...st
 		script.Data = []string{e.Goal.Layout.Etcd.Data, cmp.Or(e.Recovery.Path, e.Goal.Layout.Own.Restore)}
 	}
 	out, err := host.Output(ctx, e.Host, script)
-	return out, said(err)
+	return out, remote.WithStderr(err)
 }
 
 // recoverVerbs prefixes the text of recover.sh with the paths that it needs.
@@ -181,7 +182,7 @@ func (s ChooseSurvivor) Effect(c *model.Cluster) {
 // Interim implements plan.Step. The record is written atomically.
 func (s ChooseSurvivor) Interim(*model.Cluster) {}
 
-func (s ChooseSurvivor) Do(ctx context.Context, e Env) error {
+func (s ChooseSurvivor) Do(ctx context.Context, e remote.Env) error {
 	if err := storeKubeadm(ctx, e); err != nil {
 		return err
 	}
@@ -189,7 +190,7 @@ func (s ChooseSurvivor) Do(ctx context.Context, e Env) error {
 }
 
 // recordRecovery signs e.Recovery and stores it on the survivor.
-func recordRecovery(ctx context.Context, e Env) error {
+func recordRecovery(ctx context.Context, e remote.Env) error {
 	if e.Shared == nil {
 		return errNoSigner
 	}
@@ -204,7 +205,7 @@ func recordRecovery(ctx context.Context, e Env) error {
 	// Pass the record to the subcommand as a here-document.
 	in := recoverVerbs(e.Goal.Layout, strings.TrimSuffix(recoverScript, "\"$@\"\n")+"choose <<'END'\n"+string(text)+"\nEND\n")
 	_, err = host.Output(ctx, e.Host, host.Script{What: "record the recovery", Text: in})
-	return said(err)
+	return remote.WithStderr(err)
 }
 
 // DropRecovery removes a recovery's record, once all reachable hosts have rejoined, or if it was abandoned before anything was replaced.
@@ -262,7 +263,7 @@ func (s DropRecovery) Effect(c *model.Cluster) {
 
 func (s DropRecovery) Interim(*model.Cluster) {}
 
-func (s DropRecovery) Do(ctx context.Context, e Env) error {
+func (s DropRecovery) Do(ctx context.Context, e remote.Env) error {
 	h := e.Have.Hosts[s.ID]
 	if !h.Etcd.Recovery.IsBinding() && h.Etcd.Superseded.IsEmpty() {
 		if err := writeFence(ctx, e, nil); err != nil {

@@ -12,6 +12,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/sibling"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -48,14 +50,14 @@ func (s StageData) Effect(c *model.Cluster) {
 // Interim implements plan.Step. The directory appears atomically.
 func (s StageData) Interim(*model.Cluster) {}
 
-func (s StageData) Do(ctx context.Context, e Env) error {
+func (s StageData) Do(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}
 	r := e.Recovery
 	args := []string{r.ID, h.Node.Name, e.Goal.Layout.Etcd.PeerURL(h.Node.Address), r.Token, strconv.FormatInt(r.Bump, 10)}
-	if _, installed := h.Binaries[e.Goal.Layout.Binary("etcdutl")]; firstMember(e) && !installed {
+	if _, installed := h.Binaries[e.Goal.Layout.Binary("etcdutl")]; sibling.FirstMember(e) && !installed {
 		if err := linkEtcdTools(ctx, e); err != nil {
 			return err
 		}
@@ -78,7 +80,7 @@ func (s StageData) Do(ctx context.Context, e Env) error {
 }
 
 // snapshotThere returns the snapshot's path on the survivor, and uploads it if necessary.
-func snapshotThere(ctx context.Context, e Env) (string, error) {
+func snapshotThere(ctx context.Context, e remote.Env) (string, error) {
 	switch r := e.Recovery; {
 	case r.Path != "":
 		return r.Path, nil
@@ -141,7 +143,7 @@ func (s SwapData) Interim(c *model.Cluster) {
 	})
 }
 
-func (s SwapData) Do(ctx context.Context, e Env) error {
+func (s SwapData) Do(ctx context.Context, e remote.Env) error {
 	_, err := recovering(ctx, e, "etcd-recovery", "replace etcd's data with the new data", "swap", s.Recovery.ID)
 	return err
 }
@@ -162,7 +164,7 @@ func (s KeepReplaced) Effect(c *model.Cluster) {
 
 func (s KeepReplaced) Interim(*model.Cluster) {}
 
-func (s KeepReplaced) Do(ctx context.Context, e Env) error {
+func (s KeepReplaced) Do(ctx context.Context, e remote.Env) error {
 	at, err := recovering(ctx, e, "etcd-keep", "back up the replaced etcd data", "keep")
 	if err == nil && at != "" {
 		e.Keep("etcd data", at)

@@ -5,12 +5,11 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -50,23 +49,8 @@ func (s StopControlPlane) Effect(c *model.Cluster) {
 
 func (s StopControlPlane) Interim(c *model.Cluster) { s.Effect(c) }
 
-func (s StopControlPlane) Do(ctx context.Context, e Env) error {
-	return stopServices(ctx, e, controlPlane)
-}
-
-// stopServices stops those of the components that are installed or may be running on the step's host, whether units or static pods. One
-// that was observed as stopped may be crash looping, as a scheduler does without an API server, and would soon be back.
-func stopServices(ctx context.Context, e Env, services []model.Component) error {
-	var names []string
-	for _, v := range services {
-		if h := e.Have.Hosts[e.ID()]; precond.MayRun(&h, v) || !h.Components[v].Disk.Is("") {
-			names = append(names, e.Goal.Layout.Unit(v))
-		}
-	}
-	_, err := sh(ctx, e, "stop "+strings.Join(names, ", "), service.Script(e.Goal.Layout, `k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)
-stop_services "$@"
-for n; do systemctl reset-failed -q "$n.service" 2>/dev/null || true; done`), names...)
-	return said(err)
+func (s StopControlPlane) Do(ctx context.Context, e remote.Env) error {
+	return remote.StopServices(ctx, e, controlPlane)
 }
 
 // StopEtcd stops a member of the cluster that a recovery supersedes.
@@ -97,7 +81,7 @@ func (s StopEtcd) Effect(c *model.Cluster) {
 func (s StopEtcd) Interim(c *model.Cluster) { s.Effect(c) }
 
 // Do implements Action. A failed snapshot does not fail the step, because the data stays on disk.
-func (s StopEtcd) Do(ctx context.Context, e Env) error {
+func (s StopEtcd) Do(ctx context.Context, e remote.Env) error {
 	if s.Save {
 		if snap, err := etcd.SaveSnapshot(ctx, e.Host, e.Goal.Layout); err == nil {
 			e.Keep("etcd data", snap.Path)
@@ -105,5 +89,5 @@ func (s StopEtcd) Do(ctx context.Context, e Env) error {
 			e.Say("%s: no snapshot was saved: %v", s.ID, err)
 		}
 	}
-	return stopServices(ctx, e, []model.Component{model.Etcd})
+	return remote.StopServices(ctx, e, []model.Component{model.Etcd})
 }

@@ -8,14 +8,15 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 // reloadWith validates and installs a new configuration for the host's nginx. The same script reloads it, so that a lost connection
 // cannot separate the two.
-func reloadWith(ctx context.Context, e Env, text string) error {
+func reloadWith(ctx context.Context, e remote.Env, text string) error {
 	at := e.Goal.Layout
 	unit, config := at.Service(model.Nginx), at.Nginx.Config
-	u, err := readUnit(ctx, e.Host, unit, model.Nginx)
+	u, err := remote.ReadUnit(ctx, e.Host, unit, model.Nginx)
 	if err != nil {
 		return err
 	}
@@ -29,7 +30,7 @@ func reloadWith(ctx context.Context, e Env, text string) error {
 	} else {
 		test = append(test, "-c", staged)
 	}
-	kept, err := shDetached(ctx, e, "reload nginx", "lead-away", `unit=$1 config=$2 kept=$3; shift 3
+	kept, err := remote.ShDetached(ctx, e, "reload nginx", "lead-away", `unit=$1 config=$2 kept=$3; shift 3
 trap 'rm -f "$config.quorate"' EXIT
 said=$("$@" -t 2>&1) || { echo "$said" >&2; exit 1; }
 k=$kept/$(date -u +%Y%m%dT%H%M%SZ)$config

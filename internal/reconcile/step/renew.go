@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/clone"
 	"quorate.dev/quorate/internal/render/component"
 )
@@ -18,12 +19,12 @@ var readOnce = []model.Component{model.ControllerManager, model.Scheduler, model
 
 // renew reissues adopted certificates that expire soon, or whose CA is being replaced. API servers and etcd reload theirs by themselves. A
 // component with a certificate in its kubeconfig is restarted, and so is a kubelet that reads its serving certificate only once.
-func (s Certs) renew(ctx context.Context, e Env, h *goal.Host) error {
+func (s Certs) renew(ctx context.Context, e remote.Env, h *goal.Host) error {
 	certs := adoptedCerts(e, h)
 	if len(certs) == 0 {
 		return nil
 	}
-	found, _, err := gather(ctx, e.Host, slices.AppendSeq(slices.Collect(maps.Keys(certs)), maps.Values(certs)))
+	found, _, err := remote.Gather(ctx, e.Host, slices.AppendSeq(slices.Collect(maps.Keys(certs)), maps.Values(certs)))
 	if err != nil {
 		return err
 	}
@@ -46,7 +47,7 @@ func (s Certs) renew(ctx context.Context, e Env, h *goal.Host) error {
 			others = append(others, f)
 		}
 	}
-	if err := write(ctx, e, others); err != nil {
+	if err := remote.Write(ctx, e, others); err != nil {
 		return err
 	}
 	kubelet := e.Goal.Layout.Service(model.Kubelet)
@@ -66,19 +67,19 @@ func (s Certs) renew(ctx context.Context, e Env, h *goal.Host) error {
 		return nil
 	}
 	// An observation does not count a process that has just started, so another step would start it again.
-	_, err = sh(ctx, e, "wait for the restarted components", `[ -z "$1" ] || systemctl try-restart --no-block "$1"; sleep 2`, kubelet)
+	_, err = remote.Sh(ctx, e, "wait for the restarted components", `[ -z "$1" ] || systemctl try-restart --no-block "$1"; sleep 2`, kubelet)
 	return err
 }
 
 // kubeconfigReaders returns the adopted units of a host, keyed by the kubeconfig that they read at startup.
-func kubeconfigReaders(ctx context.Context, e Env, h *goal.Host) (map[string][]string, error) {
+func kubeconfigReaders(ctx context.Context, e remote.Env, h *goal.Host) (map[string][]string, error) {
 	readers := map[string][]string{}
 	for _, v := range e.Goal.ClonedUnits(model.HostID(h.Node.Name)) {
 		if !slices.Contains(readOnce, v) {
 			continue
 		}
 		unit := e.Goal.Layout.Service(v)
-		u, err := readUnit(ctx, e.Host, unit, v)
+		u, err := remote.ReadUnit(ctx, e.Host, unit, v)
 		if err != nil {
 			return nil, err
 		}
@@ -90,13 +91,13 @@ func kubeconfigReaders(ctx context.Context, e Env, h *goal.Host) (map[string][]s
 
 // exchange replaces a kubeconfig and restarts its readers in a single script. A process that kept the old one would be rejected weeks
 // later.
-func (s Certs) exchange(ctx context.Context, e Env, f host.File, units []string) error {
+func (s Certs) exchange(ctx context.Context, e remote.Env, f host.File, units []string) error {
 	at := f.Path
 	f.Path += ".quorate"
 	if _, err := e.Host.WriteFiles(ctx, []host.File{f}); err != nil {
 		return err
 	}
-	kept, err := shDetached(ctx, e, "replace a kubeconfig", "renew", `conf=$1 k=$2/$(date -u +%Y%m%dT%H%M%SZ)$1; shift 2
+	kept, err := remote.ShDetached(ctx, e, "replace a kubeconfig", "renew", `conf=$1 k=$2/$(date -u +%Y%m%dT%H%M%SZ)$1; shift 2
 mkdir -p -m 700 "${k%"$conf"}"; mkdir -p "${k%/*}"; cp -p "$conf" "$k"
 mv -f "$conf.quorate" "$conf"
 systemctl try-restart --no-block "$@"
@@ -109,18 +110,18 @@ echo "$k"`, append([]string{at, e.Goal.Layout.Own.Kept}, units...)...)
 
 // rejoin issues a new client certificate for a kubelet that rotates its own, but has let it expire. It does nothing if the certificate is
 // embedded in the kubeconfig.
-func rejoin(ctx context.Context, e Env) error {
+func rejoin(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(e.ID())
 	if err != nil {
 		return err
 	}
 	_, current := component.KubeletClientFiles(e.Goal.Layout.Kubelet, nil, nil)
-	if rotates, err := sh(ctx, e, "check the kubelet's certificate", `[ ! -L "$1" ] || echo yes`, current); err != nil || rotates == "" {
+	if rotates, err := remote.Sh(ctx, e, "check the kubelet's certificate", `[ ! -L "$1" ] || echo yes`, current); err != nil || rotates == "" {
 		return err
 	}
-	files, err := firstCertificate(ctx, e, h)
+	files, err := remote.FirstKubeletCertificate(ctx, e, h)
 	if err != nil {
 		return err
 	}
-	return write(ctx, e, files)
+	return remote.Write(ctx, e, files)
 }

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 // Spares stages the binaries that will replace adopted ones. Nothing uses them yet.
@@ -27,22 +28,8 @@ func (s Spares) Effect(c *model.Cluster) {
 
 func (s Spares) Interim(*model.Cluster) {}
 
-func (s Spares) Do(ctx context.Context, e Env) error {
-	return placeAndLink(ctx, e, e.Goal.Host(s.ID).Spares, e.Goal.VersionLink)
-}
-
-// placeAndLink puts binaries into the host's store, and links to each from the path that at returns for its name.
-func placeAndLink(ctx context.Context, e Env, files []artifact.File, at func(name string) string) error {
-	where, err := place(ctx, e, files)
-	if err != nil {
-		return err
-	}
-	var links []string
-	for _, f := range files {
-		links = append(links, at(f.Name), where[f.Name], "")
-	}
-	_, err = sh(ctx, e, "link binaries", linkScript, links...)
-	return err
+func (s Spares) Do(ctx context.Context, e remote.Env) error {
+	return remote.PlaceAndLink(ctx, e, e.Goal.Host(s.ID).Spares, e.Goal.VersionLink)
 }
 
 // replaceScript takes arguments of the form DIRECTORY NEW NAME ..., and copies each new binary over the one that the host has in that
@@ -65,26 +52,26 @@ systemctl daemon-reload`
 
 // replaceBinary installs the desired version of an adopted component and its tools, at the path that its unit uses. The running process is not
 // affected.
-func replaceBinary(ctx context.Context, e Env, r Request, v model.Component) error {
-	shall := r.Want.Components[v].Version
+func replaceBinary(ctx context.Context, e remote.Env, r Request, v model.Component) error {
+	desired := r.Want.Components[v].Version
 	staged := slices.ContainsFunc(e.Goal.Host(e.ID()).Spares, func(f artifact.File) bool { return f.Name == v.String() })
-	if !staged || shall == "" || shall == e.Have.Hosts[e.ID()].Components[v].Version {
+	if !staged || desired == "" || desired == e.Have.Hosts[e.ID()].Components[v].Version {
 		return nil
 	}
-	unit, err := readUnit(ctx, e.Host, e.Goal.Layout.Service(v), v)
+	unit, err := remote.ReadUnit(ctx, e.Host, e.Goal.Layout.Service(v), v)
 	if err != nil {
 		return err
 	}
 	if path.Base(unit.Binary()) != v.String() {
 		return fmt.Errorf("%w: %s starts %s; change it to start %s directly, then apply again",
-			ErrHeld, e.Goal.Layout.Service(v), unit.Binary(), v)
+			remote.ErrHeld, e.Goal.Layout.Service(v), unit.Binary(), v)
 	}
 	if unit.Flags().Has(service.PauseFlag) {
 		edited, err := unit.Set(service.PauseFlag)
 		if err != nil {
 			return fmt.Errorf("remove --%s from %s: %w", service.PauseFlag, v, err)
 		}
-		if err := write(ctx, e, unit.files(edited, false)); err != nil {
+		if err := remote.Write(ctx, e, unit.Edited(edited, false)); err != nil {
 			return err
 		}
 	}
@@ -94,7 +81,7 @@ func replaceBinary(ctx context.Context, e Env, r Request, v model.Component) err
 	} else if v == model.Etcd {
 		args = append(args, e.Goal.VersionLink("etcdctl"), "etcdctl", e.Goal.VersionLink("etcdutl"), "etcdutl")
 	}
-	kept, err := sh(ctx, e, "replace the binary of "+v.String(), e.Goal.Layout.Script(replaceScript),
+	kept, err := remote.Sh(ctx, e, "replace the binary of "+v.String(), e.Goal.Layout.Script(replaceScript),
 		append(args, e.Goal.VersionLink(v.String()), v.String())...)
 	for from, to := range service.Pairs(kept, " ") {
 		e.Keep(from, to)

@@ -5,6 +5,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -24,14 +25,14 @@ func (s System) renamed(c model.Cluster, h *model.Host) {
 
 // restartProxy restarts a kube-proxy pod if the endpoint's name now resolves differently. The pod has its own hosts file, which the
 // kubelet copies whenever it starts the container. Its rules stay in place during the restart.
-func (s System) restartProxy(ctx context.Context, e Env, old, block string) error {
+func (s System) restartProxy(ctx context.Context, e remote.Env, old, block string) error {
 	have := e.Have.Hosts[s.ID]
 	noPod, name := have.ProxyServer.Is(""), e.Goal.File.EndpointHost()
 	if noPod || !have.Runs(model.Kubelet) || topology.Resolve(old, name) == topology.Resolve(block, name) {
 		return nil
 	}
 	socket := e.Goal.LayoutOn(s.ID).Containerd.Endpoint()
-	_, err := sh(ctx, e, "restart kube-proxy so that it rereads the hosts file",
+	_, err := remote.Sh(ctx, e, "restart kube-proxy so that it rereads the hosts file",
 		`ids=$("$1" -r "$2" -i "$2" ps -q --name '^kube-proxy$') || exit 1
 [ -z "$ids" ] || "$1" -r "$2" -i "$2" stop $ids >/dev/null`, e.Goal.Layout.Binary("crictl"), socket)
 	return err

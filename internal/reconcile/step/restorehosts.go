@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -110,9 +111,9 @@ func (s MarkRestoring) Interim(c *model.Cluster) {
 }
 
 // Do implements Action. The cluster's marker file lets quorate reset undo an abandoned restore.
-func (s MarkRestoring) Do(ctx context.Context, e Env) error {
+func (s MarkRestoring) Do(ctx context.Context, e remote.Env) error {
 	own := e.Goal.Layout.Own
-	return write(ctx, e, []host.File{{Path: own.Bootstrapped, Mode: 0o644}, {Path: own.Marker, Content: []byte(e.Goal.Want.Name + "\n"),
+	return remote.Write(ctx, e, []host.File{{Path: own.Bootstrapped, Mode: 0o644}, {Path: own.Marker, Content: []byte(e.Goal.Want.Name + "\n"),
 		Mode: 0o644}})
 }
 
@@ -142,4 +143,4 @@ func (s RestoreKeys) Effect(c *model.Cluster) {
 
 func (s RestoreKeys) Interim(c *model.Cluster) { CopyKeys{s.on}.Interim(c) }
 
-func (s RestoreKeys) Do(ctx context.Context, e Env) error { return CopyKeys{s.on}.Do(ctx, e) }
+func (s RestoreKeys) Do(ctx context.Context, e remote.Env) error { return CopyKeys{s.on}.Do(ctx, e) }

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -113,7 +114,7 @@ func (s PruneLost) Effect(c *model.Cluster) {
 func (s PruneLost) Interim(*model.Cluster) {}
 
 // Do implements Action. The stored file is replaced only after the Nodes are gone, because it identifies them.
-func (s PruneLost) Do(ctx context.Context, e Env) error {
+func (s PruneLost) Do(ctx context.Context, e remote.Env) error {
 	c, err := e.API(ctx)
 	if err != nil {
 		return err

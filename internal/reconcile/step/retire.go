@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -88,13 +89,13 @@ var drainSignal = map[model.Component]string{model.Nginx: "QUIT", model.Balancer
 // Do implements Action. Without its unit file, systemd does not restart it, and stops it at once on shutdown. quorate-lb's client key for
 // etcd is deleted, because its successor runs as the same user. Connections that are waiting to be accepted when a listener closes
 // migrate to the other listeners on the address (net.ipv4.tcp_migrate_req: Documentation/networking/ip-sysctl.rst).
-func (s Retire) Do(ctx context.Context, e Env) error {
+func (s Retire) Do(ctx context.Context, e remote.Env) error {
 	at := e.Goal.Layout
 	second := ""
 	if s.Old == model.Balancer {
 		second = at.Balancer.Failover
 	}
-	_, err := shDetached(ctx, e, "stop the previous load balancer", "retire", `[ ! -f "$5" ] || { systemctl stop "${5##*/}"; rm -f "$5"; }
+	_, err := remote.ShDetached(ctx, e, "stop the previous load balancer", "retire", `[ ! -f "$5" ] || { systemctl stop "${5##*/}"; rm -f "$5"; }
 systemctl disable -q --no-reload "$1" 2>/dev/null || true
 rm -f "$2"
 rm -rf "$4"

@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -56,12 +57,12 @@ func (s RetireShared) Interim(c *model.Cluster) {
 // Do implements Action. Without their unit files, systemd restarts neither. A transient unit waits for the last connection, so that it
 // outlives quorate; it gives up if they are installed again. If quorate-lb has taken over the address and the port, HAProxy drains its
 // connections by itself.
-func (s RetireShared) Do(ctx context.Context, e Env) error {
+func (s RetireShared) Do(ctx context.Context, e remote.Env) error {
 	at, succeeded := e.Goal.Layout, ""
 	if precond.WantsLocalLB(s.Want) {
 		succeeded = "yes"
 	}
-	_, err := shDetached(ctx, e, "stop HAProxy and keepalived", "retire", `systemctl disable -q --no-reload "$1" "$2" 2>/dev/null || true
+	_, err := remote.ShDetached(ctx, e, "stop HAProxy and keepalived", "retire", `systemctl disable -q --no-reload "$1" "$2" 2>/dev/null || true
 rm -f "$3" "$4"
 systemctl daemon-reload
 systemctl is-active -q "$1" || systemctl is-active -q "$2" || exit 0

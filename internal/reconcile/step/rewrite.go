@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -21,7 +22,7 @@ const rewriters = 32
 
 // rewriteEncrypted rewrites the objects that the encryption key is for, until etcd's raw values show that all are encrypted with the
 // current key. Those values also show what an interrupted run has left to do.
-func rewriteEncrypted(ctx context.Context, e Env, on model.HostID) error {
+func rewriteEncrypted(ctx context.Context, e remote.Env, on model.HostID) error {
 	use, err := e.Shared.Encrypted()
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
 )
@@ -100,7 +101,7 @@ func (s RotateKey) Effect(c *model.Cluster) {
 	s.TakeKey.Effect(c)
 }
 
-func (s RotateKey) Do(ctx context.Context, e Env) error {
+func (s RotateKey) Do(ctx context.Context, e remote.Env) error {
 	if e.Shared == nil || e.Shared.Generations()[s.key]+1 != s.to {
 		return errors.New("the cluster's keys have changed in the meantime")
 	}
@@ -130,7 +131,7 @@ func NextKey(keys pki.Shared, key model.Key, provider string) (pki.Shared, error
 
 // readmit accepts retired encryption keys again, so that API servers can read a snapshot from before a rotation. Updating one control
 // plane node is enough, since the others copy from it.
-func readmit(ctx context.Context, e Env) error {
+func readmit(ctx context.Context, e remote.Env) error {
 	id, found := precond.Anyone(e.Have, func(h model.Host) bool { return precond.HoldsKeys(h) && h.Roles.Has(model.ControlPlane) })
 	if !found || e.Shared == nil {
 		return nil

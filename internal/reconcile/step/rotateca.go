@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -142,9 +143,9 @@ func (s RotateCAs) Effect(c *model.Cluster) {
 	s.TakeCAs.Effect(c)
 }
 
-func (s RotateCAs) Do(ctx context.Context, e Env) (err error) {
+func (s RotateCAs) Do(ctx context.Context, e remote.Env) (err error) {
 	if e.Shared == nil {
-		return errNoKeys
+		return remote.ErrNoKeys
 	}
 	next := *e.Shared
 	for _, k := range s.keys {

@@ -128,11 +128,11 @@ func differs(have *model.Host, u, w model.ComponentState, t traits) string {
 	case !runs:
 		return cmp.Or(u.Running.Why(), "running with an older configuration")
 	}
-	said := ""
+	output := ""
 	if t.wrong != nil {
-		said = t.wrong(have)
+		output = t.wrong(have)
 	}
-	return cmp.Or(said, "running, but not with the desired backends")
+	return cmp.Or(output, "running, but not with the desired backends")
 }
 
 // rolls reports whether a step on these components restarts something that the cluster relies on.

@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"quorate.dev/quorate/internal/reconcile/remote/remotetest"
 )
 
 // Settings that a later file would override at the next boot are repeated in a file after it.
@@ -17,7 +19,7 @@ func TestSettingsLast(t *testing.T) {
 		"10-early.conf": {"net.ipv4.ip_forward = 0\n", false}, "99-other.conf": {"#net.ipv4.ip_forward=0\nvm.swappiness=1\n", false},
 	} {
 		dir := t.TempDir()
-		plant(t, dir, map[string]string{name: c.text, "90-quorate.conf": "net.ipv4.ip_forward = 1\n", "bin/sysctl": "#!/bin/sh\n"})
+		remotetest.CreateFiles(t, dir, map[string]string{name: c.text, "90-quorate.conf": "net.ipv4.ip_forward = 1\n", "bin/sysctl": "#!/bin/sh\n"})
 		if err := os.Chmod(dir+"/bin/sysctl", 0o755); err != nil {
 			t.Fatal(err)
 		}

@@ -11,10 +11,11 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-func (s Run) Do(ctx context.Context, e Env) error {
+func (s Run) Do(ctx context.Context, e remote.Env) error {
 	if err := s.etcdSettled(ctx, e); err != nil {
 		return err
 	}
@@ -24,7 +25,7 @@ func (s Run) Do(ctx context.Context, e Env) error {
 		}
 	}
 	if have := e.Have.Hosts[s.ID]; slices.Contains(s.Set, model.Kubelet) && unregistered(&have, s.Want, model.Kubelet) {
-		if err := register(ctx, e); err != nil {
+		if err := remote.RegisterNode(ctx, e); err != nil {
 			return err
 		}
 	}
@@ -48,12 +49,12 @@ func (s Run) request(have *model.Host) Request {
 }
 
 // renderUnits writes the files of units. It then starts, restarts or reloads each as needed, without waiting for it.
-func renderUnits(ctx context.Context, e Env, r Request) error {
+func renderUnits(ctx context.Context, e remote.Env, r Request) error {
 	return InOrder(ctx, e, r, installFiles, setOverridesAside, shareAddresses, dropTunnel, restartWithPods, startJobs)
 }
 
 // installFiles validates the rendered files in a staging directory, stops the conflicting components, and installs the files and binaries.
-func installFiles(ctx context.Context, e Env, r Request) error {
+func installFiles(ctx context.Context, e remote.Env, r Request) error {
 	h, services := e.Goal.Host(e.ID()), r.services(e)
 	// Validating a service that reloads needs its copies. None of them is of a file that is written here.
 	reload := lists.Where(services, func(svc *service.Service) bool { return svc.Reload })
@@ -74,7 +75,7 @@ func installFiles(ctx context.Context, e Env, r Request) error {
 	for _, svc := range services {
 		files = append(files, svc.Rendered()...)
 	}
-	if err := stopServices(ctx, e, r.Conflicts); err != nil {
+	if err := remote.StopServices(ctx, e, r.Conflicts); err != nil {
 		return fmt.Errorf("stop conflicting services: %w", err)
 	}
 	if err := movePrograms(ctx, e, r); err != nil {
@@ -85,14 +86,14 @@ func installFiles(ctx context.Context, e Env, r Request) error {
 	if err := service.AdjustOOMScores(ctx, e.Host, h.Inputs.Layout, running.services(e)); err != nil {
 		return err
 	}
-	if err := write(ctx, e, files); err != nil {
+	if err := remote.Write(ctx, e, files); err != nil {
 		return err
 	}
 	return service.MakeCopies(ctx, e.Host, lists.Without(services, reload))
 }
 
 // startJobs starts, restarts or reloads the components whose files are written, except for those that restartWithPods has restarted.
-func startJobs(ctx context.Context, e Env, r Request) error {
+func startJobs(ctx context.Context, e remote.Env, r Request) error {
 	have := e.Have.At(e.ID())
 	var jobs []service.Job
 	for i, svc := range r.services(e) {
@@ -112,14 +113,14 @@ func startJobs(ctx context.Context, e Env, r Request) error {
 	err := service.Apply(ctx, e.Host, jobs)
 	// Wait only now: the job would take an API server that has already started with its new manifest for the old one, and stop it.
 	if api := model.APIServer; err == nil && slices.Contains(r.Set, api) && r.Want.Components[api].Pod && have.Runs(api) {
-		return awaitGate(ctx, e)
+		return remote.AwaitGate(ctx, e)
 	}
 	return err
 }
 
 // setOverridesAside moves aside the drop-ins of services that are crash looping. If a service works with its drop-ins, they are the
 // user's choice.
-func setOverridesAside(ctx context.Context, e Env, r Request) error {
+func setOverridesAside(ctx context.Context, e remote.Env, r Request) error {
 	services := r.services(e)
 	for i, v := range r.Set {
 		if !e.CrashLooping(v) {
@@ -138,7 +139,7 @@ func setOverridesAside(ctx context.Context, e Env, r Request) error {
 }
 
 // verify validates the files with the real binaries, in a staging directory.
-func verify(ctx context.Context, e Env, services []*service.Service) error {
+func verify(ctx context.Context, e remote.Env, services []*service.Service) error {
 	var staged []host.File
 	var checks [][]string
 	dir := path.Join(e.Goal.Layout.Own.Stage, services[0].Name)
@@ -152,7 +153,7 @@ func verify(ctx context.Context, e Env, services []*service.Service) error {
 	if len(checks) == 0 {
 		return nil
 	}
-	if _, err := sh(ctx, e, "clear the staging directory", `rm -rf "$1"`, dir); err != nil {
+	if _, err := remote.Sh(ctx, e, "clear the staging directory", `rm -rf "$1"`, dir); err != nil {
 		return err
 	}
 	if _, err := e.Host.WriteFiles(ctx, staged); err != nil {
@@ -172,7 +173,7 @@ func verify(ctx context.Context, e Env, services []*service.Service) error {
 			return fmt.Errorf("could not validate the rendered files, so nothing was changed: %w", err)
 		}
 	}
-	_, err := sh(ctx, e, "clear the staging directory", `rm -rf "$1"`, dir)
+	_, err := remote.Sh(ctx, e, "clear the staging directory", `rm -rf "$1"`, dir)
 	return err
 }
 
@@ -193,24 +194,24 @@ func join(checks [][]string) [][]string {
 }
 
 // firstStartFiles returns the files that a component needs only for its first start.
-func firstStartFiles(ctx context.Context, e Env, v model.Component) ([]host.File, error) {
+func firstStartFiles(ctx context.Context, e remote.Env, v model.Component) ([]host.File, error) {
 	switch h := e.Goal.Host(e.ID()); v {
 	case model.Etcd:
 		return bootstrapFile(ctx, e, h)
 	case model.Kubelet:
-		return firstCertificate(ctx, e, h)
+		return remote.FirstKubeletCertificate(ctx, e, h)
 	}
 	return nil, nil
 }
 
 // Diagnose collects the host's diagnostics for services that do not come up.
-func (s Run) Diagnose(ctx context.Context, e Env) string {
+func (s Run) Diagnose(ctx context.Context, e remote.Env) string {
 	var b strings.Builder
 	s.eachDiagnosis(ctx, e, func(v model.Component, text string) { fmt.Fprintf(&b, "%s on %s: %s\n", v, s.ID, text) })
 	return b.String()
 }
 
-func (s Run) eachDiagnosis(ctx context.Context, e Env, use func(model.Component, string)) {
+func (s Run) eachDiagnosis(ctx context.Context, e remote.Env, use func(model.Component, string)) {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return

@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 // The files are reported as invalid only if the check ran.
@@ -21,7 +22,7 @@ func TestVerify(t *testing.T) {
 		h.Handle(hosttest.Frames(map[string]string{"output": ""}), "sh")
 		h.Handle(func(context.Context, host.Cmd, []byte) (host.Result, error) { return host.Result{}, failure }, "nginx")
 		services := []*service.Service{{Name: "nginx", Verify: [][]string{{"nginx", "-t"}}}}
-		if err := verify(t.Context(), Env{Host: h, Goal: &goal.Goal{}}, services); err == nil || !strings.HasPrefix(err.Error(), want) {
+		if err := verify(t.Context(), remote.Env{Host: h, Goal: &goal.Goal{}}, services); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -13,7 +14,7 @@ type Action interface {
 	plan.Step
 	// Do brings the host to the step's Effect, even from its Interim state. It never waits for the cluster; the engine observes until the
 	// effect appears.
-	Do(context.Context, Env) error
+	Do(context.Context, remote.Env) error
 }
 
 // on is a step's host, with its preconditions and the helpers that work on it.

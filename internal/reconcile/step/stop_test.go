@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -56,7 +57,7 @@ func TestStopsWhatCrashLoops(t *testing.T) {
 	h, at := hosttest.New("cp1"), layout.Systemd()
 	h.Handle(func(context.Context, host.Cmd, []byte) (host.Result, error) { return host.Result{}, nil }, "sh")
 	// The fake replies without frames, which is an error here.
-	_ = stopServices(t.Context(), Env{Host: h, Goal: &goal.Goal{Layout: at}, Have: c}, controlPlane)
+	_ = remote.StopServices(t.Context(), remote.Env{Host: h, Goal: &goal.Goal{Layout: at}, Have: c}, controlPlane)
 	got := fmt.Sprint(h.Calls())
 	for v, stops := range map[model.Component]bool{model.APIServer: true, model.Scheduler: true, model.ControllerManager: false} {
 		if strings.Contains(got, at.Unit(v)) != stops {

@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -77,7 +78,7 @@ func (s Supersede) Effect(c *model.Cluster) {
 
 func (s Supersede) Interim(*model.Cluster) {}
 
-func (s Supersede) Do(ctx context.Context, e Env) error {
+func (s Supersede) Do(ctx context.Context, e remote.Env) error {
 	if s.ID == s.At {
 		if err := disarmInherited(ctx, e, s.ID); err != nil {
 			return err
@@ -92,7 +93,7 @@ func (s Supersede) Do(ctx context.Context, e Env) error {
 
 // disarmInherited disarms the alarms that came with the recovered data, because etcd stores them in its database. They name members of
 // the old cluster. If the database is still too large, the next write raises NOSPACE again.
-func disarmInherited(ctx context.Context, e Env, survivor model.HostID) error {
+func disarmInherited(ctx context.Context, e remote.Env, survivor model.HostID) error {
 	c, err := e.EtcdOn(ctx, survivor)
 	if err != nil {
 		return err
@@ -160,17 +161,17 @@ func (s StartSurvivor) Interim(c *model.Cluster) {
 	})
 }
 
-func (s StartSurvivor) Do(ctx context.Context, e Env) error {
+func (s StartSurvivor) Do(ctx context.Context, e remote.Env) error {
 	if s.Want.Components[model.Etcd].Pod || s.Recovery.NewHosts.Has(s.ID) {
 		return Run{on: s.on, Set: []model.Component{model.Etcd}}.Do(ctx, e)
 	}
-	_, err := sh(ctx, e, "start etcd", `systemctl unmask -q --no-reload "$1"; systemctl enable -q --no-reload "$1"; systemctl daemon-reload
+	_, err := remote.Sh(ctx, e, "start etcd", `systemctl unmask -q --no-reload "$1"; systemctl enable -q --no-reload "$1"; systemctl daemon-reload
 systemctl reset-failed -q "$1" 2>/dev/null || true; systemctl start --no-block "$1"`, e.Goal.Layout.Service(model.Etcd))
 	return err
 }
 
 // Diagnose collects the host's diagnostics for an etcd that does not come up.
-func (s StartSurvivor) Diagnose(ctx context.Context, e Env) string {
+func (s StartSurvivor) Diagnose(ctx context.Context, e remote.Env) string {
 	return Run{on: s.on, Set: []model.Component{model.Etcd}}.Diagnose(ctx, e)
 }
 
@@ -192,13 +193,13 @@ func (s LearnSuperseded) Effect(c *model.Cluster) {
 
 func (s LearnSuperseded) Interim(*model.Cluster) {}
 
-func (s LearnSuperseded) Do(ctx context.Context, e Env) error {
+func (s LearnSuperseded) Do(ctx context.Context, e remote.Env) error {
 	return recordSuperseded(ctx, e, s.IDs.List(), "")
 }
 
 // recordSuperseded records that the clusters ids are superseded. It reuses the signed records from other hosts, or signs new ones that
 // name the successor by.
-func recordSuperseded(ctx context.Context, e Env, ids []string, by string) error {
+func recordSuperseded(ctx context.Context, e remote.Env, ids []string, by string) error {
 	var known []string
 	for _, id := range ids {
 		s, there := e.Past[id]
@@ -216,7 +217,7 @@ func recordSuperseded(ctx context.Context, e Env, ids []string, by string) error
 		}
 		known = append(known, s.Line)
 	}
-	_, err := sh(ctx, e, "record the superseded etcd clusters", etcd.RecordSuperseded(e.Goal.Layout.Own.Superseded), known...)
+	_, err := remote.Sh(ctx, e, "record the superseded etcd clusters", etcd.RecordSuperseded(e.Goal.Layout.Own.Superseded), known...)
 	return err
 }
 

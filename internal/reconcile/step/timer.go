@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -116,25 +117,25 @@ func (s InstallAgent) Interim(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Agent.Valid = false })
 }
 
-func (s InstallAgent) Do(ctx context.Context, e Env) error {
+func (s InstallAgent) Do(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}
 	run := func(name, text string, args ...string) error {
-		_, err := sh(ctx, e, name, e.Goal.Layout.Script(keeperText+text), args...)
+		_, err := remote.Sh(ctx, e, name, e.Goal.Layout.Script(keeperText+text), args...)
 		return err
 	}
 	if !s.Want.Agent.Valid {
 		return run("remove the maintenance timer", "no_keeper")
 	}
-	where, err := place(ctx, e, []artifact.File{h.Built.Binary(artifact.AgentBinary)})
+	where, err := remote.Place(ctx, e, []artifact.File{h.Built.Binary(artifact.AgentBinary)})
 	if err != nil {
 		return err
 	}
 	// The timer is started last, because that marks the step as done.
 	if err := run("install the timer's binary",
-		labelScript+`systemctl stop "${AT_KEEP_TIMER##*/}" "${AT_KEEP_SERVICE##*/}" 2>/dev/null || true
+		remote.LabelScript+`systemctl stop "${AT_KEEP_TIMER##*/}" "${AT_KEEP_SERVICE##*/}" 2>/dev/null || true
 no_extras; (umask 022; mkdir -p "${AT_KEEP_PROGRAM%/*}"); ln -sfn "$1" $AT_KEEP_PROGRAM`, where[artifact.AgentBinary]); err != nil {
 		return err
 	}
@@ -142,7 +143,7 @@ no_extras; (umask 022; mkdir -p "${AT_KEEP_PROGRAM%/*}"); ln -sfn "$1" $AT_KEEP_
 	if at := e.Goal.Layout.PKI; s.copiesKey && e.Shared != nil {
 		keys = lists.Where(e.Shared.Files(at), func(f host.File) bool { return f.Path == at.EtcdCA.Key })
 	}
-	if err := write(ctx, e, append(keys, e.Goal.AgentFiles(h)...)); err != nil {
+	if err := remote.Write(ctx, e, append(keys, e.Goal.AgentFiles(h)...)); err != nil {
 		return err
 	}
 	// If the recorder is about to start, its step takes the snapshot: history can only be replayed onto a later one.
@@ -156,8 +157,8 @@ no_extras; (umask 022; mkdir -p "${AT_KEEP_PROGRAM%/*}"); ln -sfn "$1" $AT_KEEP_
 
 // runTimer runs the timer's service once. A backup that fails does not fail the step, because a location that is down must not
 // stop a change to the cluster; the timer tries again, and status reports it until then.
-func runTimer(ctx context.Context, e Env) error {
-	text, err := sh(ctx, e, "run the maintenance timer", e.Goal.Layout.Script(`systemctl daemon-reload
+func runTimer(ctx context.Context, e remote.Env) error {
+	text, err := remote.Sh(ctx, e, "run the maintenance timer", e.Goal.Layout.Script(`systemctl daemon-reload
 status=0; timeout 300 systemctl start "${AT_KEEP_SERVICE##*/}" 2>/dev/null || status=$?
 [ $status = 124 ] || cat $AT_KEEP_REPORT 2>/dev/null || true`))
 	if err != nil {
@@ -177,7 +178,7 @@ status=0; timeout 300 systemctl start "${AT_KEEP_SERVICE##*/}" 2>/dev/null || st
 }
 
 // backUpKeys uploads a control plane node's keys, if its timer is set up for complete backups.
-func backUpKeys(ctx context.Context, e Env) error {
-	_, err := sh(ctx, e, "back up the keys", e.Goal.Layout.Script(`[ ! -f $AT_BACKUP_CLUSTER_FILE ] || $AT_KEEP_PROGRAM keep upload-keys`))
+func backUpKeys(ctx context.Context, e remote.Env) error {
+	_, err := remote.Sh(ctx, e, "back up the keys", e.Goal.Layout.Script(`[ ! -f $AT_BACKUP_CLUSTER_FILE ] || $AT_KEEP_PROGRAM keep upload-keys`))
 	return err
 }

@@ -13,17 +13,12 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/sibling"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/lists"
 )
-
-// leaving reports whether an address belongs to a host that was removed from the file.
-func (e Env) leaving(address string) bool {
-	id := e.At(address)
-	h, seen := e.Have.Hosts[id]
-	return e.Goal.Departs(id, seen && !h.Unlisted)
-}
 
 // listsMembers delays editing an adopted member's --initial-cluster until etcd's own membership has changed. A member that loses its data
 // may bootstrap from that list.
@@ -46,8 +41,8 @@ func (s Run) listsMembers(c model.Cluster, h model.Host) error {
 }
 
 // editLists updates the lists of hosts in a component's unit.
-func editLists(ctx context.Context, e Env, r Request, v model.Component) error {
-	u, err := readUnit(ctx, e.Host, e.Goal.Layout.Service(v), v)
+func editLists(ctx context.Context, e remote.Env, r Request, v model.Component) error {
+	u, err := remote.ReadUnit(ctx, e.Host, e.Goal.Layout.Service(v), v)
 	if err != nil {
 		return err
 	}
@@ -55,15 +50,15 @@ func editLists(ctx context.Context, e Env, r Request, v model.Component) error {
 	if err != nil {
 		return host.Errorf(e.Host.Name(), "%w; then apply again", err)
 	}
-	if err := write(ctx, e, u.files(to, false)); err != nil {
+	if err := remote.Write(ctx, e, u.Edited(to, false)); err != nil {
 		return err
 	}
-	_, err = sh(ctx, e, "reload systemd", "systemctl daemon-reload") // also without a change, which an interrupted run may have made
+	_, err = remote.Sh(ctx, e, "reload systemd", "systemctl daemon-reload") // also without a change, which an interrupted run may have made
 	return err
 }
 
 // withLists returns the unit with the desired hosts in its flags, and with the flags that a rotation needs.
-func withLists(ctx context.Context, e Env, r Request, v model.Component, u edit.Unit) (edit.Unit, error) {
+func withLists(ctx context.Context, e remote.Env, r Request, v model.Component, u edit.Unit) (edit.Unit, error) {
 	switch v {
 	case model.APIServer:
 		const flag = "etcd-servers"
@@ -88,15 +83,15 @@ func withLists(ctx context.Context, e Env, r Request, v model.Component, u edit.
 }
 
 // etcdServers returns the etcd URLs that an API server should use, given those that it uses now. Unknown URLs are preserved.
-func etcdServers(e Env, r Request, asks []string) (out []string) {
+func etcdServers(e remote.Env, r Request, current []string) (out []string) {
 	wants := r.Want.EtcdVia.Or(model.Route{})
 	var has []model.HostID
-	for _, server := range lists.Map(asks, e.Goal.Readdressed) {
+	for _, server := range lists.Map(current, e.Goal.Readdressed) {
 		id := e.At(server)
 		if inspect.Loopback(etcd.HostOf(server)) {
 			id = e.ID()
 		}
-		if known := e.Goal.Hosts[id] != nil; e.leaving(server) || known && wants.Kind == model.EachDirectly && !wants.Backends.Has(id) {
+		if known := e.Goal.Hosts[id] != nil; e.IsLeaving(server) || known && wants.Kind == model.EachDirectly && !wants.Backends.Has(id) {
 			continue
 		}
 		out, has = append(out, server), append(has, id)
@@ -111,16 +106,16 @@ func etcdServers(e Env, r Request, asks []string) (out []string) {
 
 // withInitialCluster returns etcd's unit with the desired --initial-cluster. For a joining member, that must list exactly the existing
 // members.
-func withInitialCluster(ctx context.Context, e Env, r Request, u edit.Unit) (edit.Unit, error) {
+func withInitialCluster(ctx context.Context, e remote.Env, r Request, u edit.Unit) (edit.Unit, error) {
 	const flag = "initial-cluster"
-	if firstMember(e) {
+	if sibling.FirstMember(e) {
 		return u.SetList(flag, u.Flags().One("name")+"="+e.Goal.Layout.Etcd.PeerURL(r.Want.Address))
 	}
 	joins := !e.Have.Hosts[e.ID()].Etcd.Data.Is(true)
 	var left []string
 	var has []model.HostID
 	for _, member := range lists.Map(u.Flags().List(flag), e.Goal.Readdressed) {
-		if _, url, _ := strings.Cut(member, "="); !joins && !e.leaving(url) {
+		if _, url, _ := strings.Cut(member, "="); !joins && !e.IsLeaving(url) {
 			left, has = append(left, member), append(has, e.At(url))
 		}
 	}
@@ -157,7 +152,7 @@ func withInitialCluster(ctx context.Context, e Env, r Request, u edit.Unit) (edi
 }
 
 // leadDoor updates the API servers in an adopted nginx, and reloads it.
-func leadDoor(ctx context.Context, e Env, r Request) error {
+func leadDoor(ctx context.Context, e remote.Env, r Request) error {
 	config := e.Goal.Layout.Nginx.Config
 	old, err := e.Host.ReadFile(ctx, config)
 	if err != nil {
@@ -171,7 +166,7 @@ func leadDoor(ctx context.Context, e Env, r Request) error {
 }
 
 // led returns a load balancer's configuration with the desired API servers.
-func led(e Env, r Request, text string) (string, error) {
+func led(e remote.Env, r Request, text string) (string, error) {
 	b, err := edit.ReadBalancer(e.Goal.Readdressed(text))
 	for _, p := range b.Pools() {
 		var has []model.HostID
@@ -180,7 +175,7 @@ func led(e Env, r Request, text string) (string, error) {
 			h := e.Goal.Hosts[e.At(server.Address)]
 			has = append(has, e.At(server.Address))
 			toAPI = toAPI || strings.HasSuffix(server.Address, ":"+e.Goal.Layout.APIServer.Port) &&
-				(e.leaving(server.Address) || h != nil && h.Node.ControlPlane)
+				(e.IsLeaving(server.Address) || h != nil && h.Node.ControlPlane)
 		}
 		for _, id := range r.Want.Backends.Or(model.HostSet{}).List() {
 			if h := e.Goal.Hosts[id]; err == nil && toAPI && h != nil && !slices.Contains(has, id) {
@@ -189,7 +184,7 @@ func led(e Env, r Request, text string) (string, error) {
 			}
 		}
 		for _, server := range p.Servers {
-			if err == nil && e.leaving(server.Address) {
+			if err == nil && e.IsLeaving(server.Address) {
 				b, err = b.Remove(p.Name, server.Address)
 			}
 		}

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/sibling"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeadm"
 )
@@ -24,8 +26,8 @@ type Uploaded struct {
 }
 
 // UploadCerts has kubeadm store the cluster's shared keys in the cluster, encrypted, for two hours.
-func UploadCerts(ctx context.Context, e Env) (up Uploaded, err error) {
-	own, err := kubeadmConfig(ctx, e)
+func UploadCerts(ctx context.Context, e remote.Env) (up Uploaded, err error) {
+	own, err := remote.KubeadmConfig(ctx, e)
 	if err != nil {
 		return up, err
 	}
@@ -37,7 +39,7 @@ func UploadCerts(ctx context.Context, e Env) (up Uploaded, err error) {
 		}
 		bring, have := found.Volumes()
 		up.Carried = append(append(bring, have...), found.InCertificatesDir()...)
-		if up.Edited, err = editedManifests(ctx, e, own); err != nil {
+		if up.Edited, err = sibling.EditedManifests(ctx, e, own); err != nil {
 			return up, err
 		}
 	}
@@ -57,7 +59,7 @@ func UploadCerts(ctx context.Context, e Env) (up Uploaded, err error) {
 		Text: `set -eu
 trap 'rm -f "$2"' EXIT
 "$1" init phase upload-certs --upload-certs --config "$2"`,
-		Args: []string{program(e, "kubeadm"), file}})
+		Args: []string{remote.Command(e, "kubeadm"), file}})
 	if err != nil {
 		return up, err
 	}

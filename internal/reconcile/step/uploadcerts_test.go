@@ -15,6 +15,8 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/remotetest"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -33,7 +35,7 @@ apiServer:
   extraVolumes:
     - {name: audit, hostPath: /etc/audit.yaml, mountPath: /etc/audit.yaml, readOnly: true, pathType: File}
 `
-	api := fakeAPI(t, func(*http.Request) (int, any) {
+	api := remotetest.FakeAPI(t, func(*http.Request) (int, any) {
 		return http.StatusOK, corev1.ConfigMap{Data: map[string]string{"ClusterConfiguration": own}}
 	})
 
@@ -48,7 +50,7 @@ apiServer:
 	file := &spec.Cluster{}
 	file.Spec.Adopted = &spec.Adopted{From: spec.FromKubeadm}
 	at.Origins = file.Spec.Origins()
-	e := Env{Host: h, API: api,
+	e := remote.Env{Host: h, API: api,
 		Goal: &goal.Goal{File: file, Layout: at, Hosts: map[model.HostID]*goal.Host{
 			"cp1": {Origin: model.FoundPods, Inputs: component.Inputs{Layout: at}}}}}
 	edited := component.ManifestPath(at, model.APIServer)

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/util/lists"
@@ -111,8 +112,8 @@ func makeRoom(have, want model.Cluster) (steps []plan.Step) {
 }
 
 // saveBefore saves an etcd snapshot before an upgrade, as the last resort once rollback is no longer possible.
-func saveBefore(ctx context.Context, e Env) error {
-	voters := stayingVoters(e, "")
+func saveBefore(ctx context.Context, e remote.Env) error {
+	voters := remote.StayingVoters(e, "")
 	if len(voters) == 0 {
 		return errors.New("a snapshot is required first, and no etcd member could be queried for one")
 	}
@@ -125,7 +126,7 @@ func saveBefore(ctx context.Context, e Env) error {
 
 // etcdSettled waits until a member uses the storage format of its own minor version, which it adopts a few seconds after the last member
 // is upgraded. The next minor version could not read the older format.
-func (s Run) etcdSettled(ctx context.Context, e Env) error {
+func (s Run) etcdSettled(ctx context.Context, e remote.Env) error {
 	have := e.Have.Hosts[s.ID]
 	if s.Set[0] != model.Etcd || !precond.Votes(have) || !precond.ChangesMinor(&have, s.Want, model.Etcd) ||
 		precond.RollsBack(&have, s.Want, model.Etcd) {
@@ -137,13 +138,13 @@ func (s Run) etcdSettled(ctx context.Context, e Env) error {
 	}
 	is, err := c.Status(ctx)
 	if err == nil && release.Minor(is.Version) >= 6 && !precond.SameMinor(is.Storage, is.Version) {
-		return fmt.Errorf("%w: its etcd %s still uses the previous minor version's storage format", ErrNotYet, is.Version)
+		return fmt.Errorf("%w: its etcd %s still uses the previous minor version's storage format", remote.ErrNotYet, is.Version)
 	}
 	return err
 }
 
 // movePrograms switches the symlinks of the step's components to the desired versions. Running processes are not affected.
-func movePrograms(ctx context.Context, e Env, r Request) error {
+func movePrograms(ctx context.Context, e remote.Env, r Request) error {
 	h, have := e.Goal.Host(e.ID()), e.Have.At(e.ID())
 	for _, v := range r.Set {
 		if err := replaceBinary(ctx, e, r, v); err != nil {
@@ -160,7 +161,7 @@ func movePrograms(ctx context.Context, e Env, r Request) error {
 	if len(args) == 0 {
 		return nil
 	}
-	_, err := sh(ctx, e, "link binaries", linkScript, args...)
+	_, err := remote.Sh(ctx, e, "link binaries", remote.LinkScript, args...)
 	return err
 }
 

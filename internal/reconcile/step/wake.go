@@ -7,6 +7,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -32,23 +33,23 @@ func (s Wake) Effect(c *model.Cluster) {
 
 func (s Wake) Interim(*model.Cluster) {}
 
-func (s Wake) Do(ctx context.Context, e Env) error {
+func (s Wake) Do(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(s.ID)
 	if err != nil {
 		return err
 	}
-	files, err := firstCertificate(ctx, e, h)
+	files, err := remote.FirstKubeletCertificate(ctx, e, h)
 	if err != nil {
 		return err
 	}
-	if err := write(ctx, e, files); err != nil {
+	if err := remote.Write(ctx, e, files); err != nil {
 		return err
 	}
 	return service.Apply(ctx, e.Host, []service.Job{{Service: *h.Services[model.Kubelet], Change: service.Restart}})
 }
 
 // Diagnose collects the host's diagnostics for a kubelet that does not come up.
-func (s Wake) Diagnose(ctx context.Context, e Env) string { return s.asRun().Diagnose(ctx, e) }
+func (s Wake) Diagnose(ctx context.Context, e remote.Env) string { return s.asRun().Diagnose(ctx, e) }
 
 func (s Wake) asRun() Run { return Run{on: s.on, Set: []model.Component{model.Kubelet}} }
 

@@ -1,10 +1,11 @@
-package step
+package sibling
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"path"
 	"slices"
@@ -17,28 +18,21 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeadm"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// The files that a new host of an adopted cluster needs, beyond those from quorate, are determined before anything is written to it.
-
-// The limits on what is copied from another host: configuration, not data.
-const (
-	carryFiles = 64
-	carryBytes = 1 << 20
-)
-
-// volumeFiles checks a new host of an adopted cluster, and reads from a sibling the files that kubeadm's pods use and the host lacks.
-func volumeFiles(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
+// VolumeFiles checks a new host of an adopted cluster, and reads from a sibling the files that kubeadm's pods use and the host lacks.
+func VolumeFiles(ctx context.Context, e remote.Env, h *goal.Host) ([]host.File, error) {
 	if !e.Goal.Layout.Origins.Adopted() {
 		return nil, nil
 	}
 	if err := resolves(ctx, e); err != nil || !h.Node.ControlPlane || !e.Goal.Layout.Origins.Kubeadm() {
 		return nil, err
 	}
-	text, err := kubeadmConfig(ctx, e)
+	text, err := remote.KubeadmConfig(ctx, e)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +51,7 @@ func volumeFiles(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) 
 		return dir != cc.AuditLogVolume() &&
 			!slices.ContainsFunc(slices.Concat(bring, keys), func(p string) bool { return strings.HasPrefix(p, dir+"/") })
 	})
-	lacks, err := Absent(ctx, e.Host, slices.Concat(bring, have))
+	lacks, err := remote.Absent(ctx, e.Host, slices.Concat(bring, have))
 	if err != nil {
 		return nil, err
 	}
@@ -69,11 +63,11 @@ func volumeFiles(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) 
 	if len(bring) == 0 {
 		return nil, nil
 	}
-	from, err := controlPlaneSibling(e)
+	from, err := ControlPlaneNode(e)
 	if err != nil {
 		return nil, err
 	}
-	files, err := carry(ctx, from, e.ID(), bring)
+	files, err := readFiles(ctx, from, e.ID(), bring)
 	return slices.DeleteFunc(files, func(f host.File) bool { return f.Path == e.Goal.Layout.PKI.Encryption && slices.Contains(keys, f.Path) }),
 		err
 }
@@ -87,8 +81,8 @@ func portablePaths(at layout.Layout, paths []string) []string {
 	})
 }
 
-// reportCopied reports the files that were copied.
-func reportCopied(e Env, files []host.File) {
+// ReportCopied reports the files that were copied.
+func ReportCopied(e remote.Env, files []host.File) {
 	for _, f := range files {
 		if path.Dir(f.Path) != e.Goal.Layout.Own.Stopped { // manifests are reported when their pods start
 			e.Say("%s: copied %s, which the control plane uses", e.ID(), f.Path)
@@ -97,12 +91,12 @@ func reportCopied(e Env, files []host.File) {
 }
 
 // resolves checks that the name of an external load balancer also resolves on the new host.
-func resolves(ctx context.Context, e Env) error {
+func resolves(ctx context.Context, e remote.Env) error {
 	name, _, _ := net.SplitHostPort(e.Goal.Base.Endpoint())
 	if e.Goal.File.Spec.LoadBalancer.Kind != spec.ExternalBalancer {
 		return nil
 	}
-	_, err := sh(ctx, e, "resolve "+name, `getent ahosts "$1" >/dev/null`, name)
+	_, err := remote.Sh(ctx, e, "resolve "+name, `getent ahosts "$1" >/dev/null`, name)
 	if exit, ran := errors.AsType[*host.ExitError](err); ran && exit.Code == 2 { // getent found no such name
 		return fmt.Errorf("the endpoint's name %s cannot be resolved on %s; correct its DNS or /etc/hosts, then apply again; nothing was "+
 			"changed there", name, e.ID())
@@ -110,8 +104,33 @@ func resolves(ctx context.Context, e Env) error {
 	return err
 }
 
-// controlPlaneSibling returns a control plane node that has the contents of the volumes: an adopted one, or a running one to which they were copied.
-func controlPlaneSibling(e Env) (host.Host, error) {
+// A new host usually gets its configuration files from another host, and kubeadm's configuration from the API. In a restore onto
+// new hosts, the backup takes the place of both.
+
+// FilesToJoin returns the configuration files that a host needs before it joins.
+func FilesToJoin(ctx context.Context, e remote.Env, h *goal.Host) ([]host.File, error) {
+	r := e.Goal.Recovery
+	if r == nil || !slices.Contains(r.NewHosts, string(e.ID())) {
+		return VolumeFiles(ctx, e, h)
+	}
+	config := r.Kubeadm
+	if config == nil { // a resumed restore does not read the snapshot again
+		config, _ = remote.RestoredKubeadm(ctx, e) // SavedFor reports its absence, if it matters
+	}
+	saved, err := e.Goal.SavedFor(h, config)
+	if err != nil {
+		return nil, err
+	}
+	absent, err := remote.Absent(ctx, e.Host, slices.Sorted(maps.Keys(saved.Files)))
+	if err != nil {
+		return nil, err
+	}
+	files := lists.Map(absent, func(p string) host.File { return saved.Files[p].At(p) })
+	return append(files, saved.Manifests...), remote.CreateUsersAndDirs(ctx, e, remote.Directories(saved.Tree), files)
+}
+
+// ControlPlaneNode returns a control plane node that has the contents of the volumes: an adopted one, or a running one to which they were copied.
+func ControlPlaneNode(e remote.Env) (host.Host, error) {
 	var joined host.Host
 	for _, id := range e.Have.IDs() { // including one that is being replaced
 		h, up := e.Goal.Host(id), e.Have.Hosts[id]
@@ -132,8 +151,8 @@ func controlPlaneSibling(e Env) (host.Host, error) {
 	return joined, nil
 }
 
-// carry reads files, and the contents of directories, from a host.
-func carry(ctx context.Context, from host.Host, to model.HostID, paths []string) (files []host.File, err error) {
+// readFiles reads files, and the contents of directories, from a host.
+func readFiles(ctx context.Context, from host.Host, to model.HostID, paths []string) (files []host.File, err error) {
 	out, err := host.Output(ctx, from, host.Script{What: "list the files in volumes", Text: `for p; do
 	[ -e "$p" ] || { echo "absent 0 $p"; continue; }
 	find -L "$p" -xdev -type f -exec stat -L -c '%a %s %n' {} + | head -n 65
@@ -162,10 +181,10 @@ done`, Args: paths})
 			return nil, host.Errorf(from.Name(), "read the list of %s: %w", strings.Join(paths, ", "), err)
 		}
 		mode = cmp.Or(mode, 0o600) // 0 would select host.File's world-readable default
-		if total += size; total > carryBytes || len(files) == carryFiles {
+		if total += size; total > remote.MaxConfigBytes || len(files) == remote.MaxConfigFiles {
 			return nil, fmt.Errorf("the contents of %s exceed %d files or %d bytes, which is too much to copy as configuration: "+
 				"copy what is needed to %s yourself, then apply again; "+
-				"nothing was changed on that host", strings.Join(paths, ", "), carryFiles, carryBytes, to)
+				"nothing was changed on that host", strings.Join(paths, ", "), remote.MaxConfigFiles, remote.MaxConfigBytes, to)
 		}
 		content, err := from.ReadFile(ctx, w[2])
 		if err != nil {

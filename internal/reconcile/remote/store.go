@@ -1,4 +1,4 @@
-package step
+package remote
 
 import (
 	"cmp"
@@ -39,15 +39,15 @@ done`
 // inStore returns an artifact's path in a store.
 func inStore(f artifact.File) string { return path.Join("sha256", f.SHA256, f.Name) }
 
-// place ensures that artifacts are on the host, and returns their paths by name. They may already be there (a bundle on disk, a lab's
+// Place ensures that artifacts are on the host, and returns their paths by name. They may already be there (a bundle on disk, a lab's
 // shared directory), or are copied from another host or from this machine.
-func place(ctx context.Context, e Env, files []artifact.File) (map[string]string, error) {
+func Place(ctx context.Context, e Env, files []artifact.File) (map[string]string, error) {
 	if i := slices.IndexFunc(files, func(f artifact.File) bool { return f.SHA256 == "" }); i >= 0 {
 		return nil, fmt.Errorf("%s: %s is needed now but was not when the run started; run quorate artifacts build, then apply again",
 			e.Host.Name(), files[i].Name)
 	}
 	own := e.Goal.Layout.Own
-	out, err := sh(ctx, e, "verify checksums", e.Goal.Layout.Script(service.DigestScript+placeScript),
+	out, err := Sh(ctx, e, "verify checksums", e.Goal.Layout.Script(service.DigestScript+placeScript),
 		lists.Map(files, inStore)...)
 	if err != nil {
 		return nil, err
@@ -59,8 +59,8 @@ func place(ctx context.Context, e Env, files []artifact.File) (map[string]string
 			e.Keep(path.Join(own.Store, w[1]), w[2])
 		}
 	}
-	e = e.supplied()
-	where, at, to := map[string]string{}, there(out), e.peer(e.Host)
+	e = e.WithDepot()
+	where, at, to := map[string]string{}, parseLocations(out), e.Peer(e.Host)
 	var lacks []transfer.File
 	for _, f := range files {
 		p := at[inStore(f)]
@@ -72,34 +72,54 @@ func place(ctx context.Context, e Env, files []artifact.File) (map[string]string
 		}
 		where[f.Name] = p
 	}
-	e.askHolders(ctx, lacks)
+	e.findSources(ctx, lacks)
 	return where, e.Depot.Deliver(ctx, to, lacks, transfer.Notes{Say: e.Say, Progress: e.Progress})
 }
 
-// there parses a script's output into the files' locations, by their paths in a store.
-func there(out string) map[string]string {
-	at := map[string]string{}
-	for l := range strings.Lines(out) {
-		if w := strings.Fields(l); len(w) == 3 && w[0] == "there" {
-			at[w[1]] = path.Join(w[2], w[1])
-		}
-	}
-	return at
+// Peer returns a host with the address at which other hosts reach it.
+func (e Env) Peer(h host.Host) transfer.Peer {
+	return transfer.Peer{Host: h, Address: e.Have.Hosts[model.HostID(h.Name())].Address}
 }
 
-// supplied returns e with a Depot: the run's, or a new one for this step.
-func (e Env) supplied() Env {
+// PlaceAndLink puts binaries into the host's store, and links to each from the path that at returns for its name.
+func PlaceAndLink(ctx context.Context, e Env, files []artifact.File, at func(name string) string) error {
+	where, err := Place(ctx, e, files)
+	if err != nil {
+		return err
+	}
+	var links []string
+	for _, f := range files {
+		links = append(links, at(f.Name), where[f.Name], "")
+	}
+	_, err = Sh(ctx, e, "link binaries", LinkScript, links...)
+	return err
+}
+
+// LabelScript labels files as executables under SELinux, where systemd starts nothing that has the label of /var/lib. A read-only store
+// must be labelled by its owner.
+const LabelScript = `if [ -e /sys/fs/selinux/enforce ]; then for p; do [ ! -w "$p" ] || chcon -t bin_t "$p" || true; done; fi
+`
+
+// LinkScript creates symlinks from arguments of the form LINK TARGET KEEP .... Each is renamed over the old one, so that the binary is
+// never missing. A correct link is left alone, and so is any working one if KEEP is not empty.
+const LinkScript = `while [ $# -gt 0 ]; do
+	if [ -n "$3" ] && [ -s "$1" ]; then :
+	elif [ ! -L "$1" ] || [ "$(readlink "$1")" != "$2" ]; then
+		[ -d "${1%/*}" ] || mkdir -p "${1%/*}"
+		ln -sfn "$2" "$1.new"
+		mv -fT "$1.new" "$1"
+	fi
+	shift 3
+done`
+
+// WithDepot returns e with a Depot: the run's, or a new one for this step.
+func (e Env) WithDepot() Env {
 	e.Depot = cmp.Or(e.Depot, &transfer.Distributor{Port: e.Goal.Layout.Own.HandoverPort})
 	return e
 }
 
-// peer returns a host with the address at which other hosts reach it.
-func (e Env) peer(h host.Host) transfer.Peer {
-	return transfer.Peer{Host: h, Address: e.Have.Hosts[model.HostID(h.Name())].Address}
-}
-
-// askHolders asks up to two hosts with installed binaries which of the files they have, so that the step's host can copy them from there.
-func (e Env) askHolders(ctx context.Context, lacks []transfer.File) {
+// findSources asks up to two hosts with installed binaries which of the files they have, so that the step's host can copy them from there.
+func (e Env) findSources(ctx context.Context, lacks []transfer.File) {
 	lacks = slices.DeleteFunc(slices.Clone(lacks), e.Depot.Held)
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -118,12 +138,23 @@ func (e Env) askHolders(ctx context.Context, lacks []transfer.File) {
 		if err != nil {
 			continue // do not use this host as a source
 		}
-		at := there(out)
+		at := parseLocations(out)
 		for i, f := range lacks {
 			if p := at[args[i]]; p != "" {
-				e.Depot.Has(e.peer(e.On(id)), f.SHA256, p)
+				e.Depot.Has(e.Peer(e.On(id)), f.SHA256, p)
 			}
 		}
 		lacks = slices.DeleteFunc(lacks, e.Depot.Held)
 	}
+}
+
+// parseLocations parses a script's output into the files' locations, by their paths in a store.
+func parseLocations(out string) map[string]string {
+	at := map[string]string{}
+	for l := range strings.Lines(out) {
+		if w := strings.Fields(l); len(w) == 3 && w[0] == "there" {
+			at[w[1]] = path.Join(w[2], w[1])
+		}
+	}
+	return at
 }

@@ -1,4 +1,4 @@
-package step
+package sibling
 
 import (
 	"slices"
@@ -10,12 +10,13 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeadm"
 )
 
 func TestManualEdits(t *testing.T) {
-	e, from := Env{Goal: &goal.Goal{Layout: layout.Kubeadm()}}, hosttest.New("cp1")
+	e, from := remote.Env{Goal: &goal.Goal{Layout: layout.Kubeadm()}}, hosttest.New("cp1")
 	to := &goal.Host{Node: topology.Node{Name: "cp2", ControlPlane: true}}
 	from.Put(component.ManifestPath(e.Goal.Layout, model.APIServer),
 		"kind: Pod\nspec: {containers: [{command: [kube-apiserver, --service-account-issuer=new, --service-account-issuer=old]}]}\n")
@@ -37,7 +38,7 @@ func TestEditedPathsWithoutSibling(t *testing.T) {
 	for disk, fails := range map[string]bool{"": true, "digest": false} {
 		var h model.Host
 		h.Components[model.APIServer].Disk = model.Is(disk)
-		e := Env{Host: hosttest.New("cp2"), Goal: &goal.Goal{}, Have: model.Cluster{Hosts: map[model.HostID]model.Host{"cp2": h}}}
+		e := remote.Env{Host: hosttest.New("cp2"), Goal: &goal.Goal{}, Have: model.Cluster{Hosts: map[model.HostID]model.Host{"cp2": h}}}
 		if _, _, err := editedPaths(t.Context(), e, &goal.Host{}, nil); (err != nil) != fails {
 			t.Errorf("with the manifest %q: %v", disk, err)
 		}

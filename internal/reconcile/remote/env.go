@@ -1,17 +1,16 @@
-package step
+package remote
 
 import (
 	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"strings"
+	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
-	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/node/transfer"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -83,7 +82,7 @@ func (k Kept) String() string {
 // that the Env lacks.
 var ErrNotYet = errors.New("not yet")
 
-var errNoKeys = errors.New("the cluster's keys could not be read from any control plane node")
+var ErrNoKeys = errors.New("the cluster's keys could not be read from any control plane node")
 
 // ID returns the name of the step's host.
 func (e Env) ID() model.HostID { return model.HostID(e.Host.Name()) }
@@ -97,46 +96,19 @@ func (e Env) Desired(id model.HostID) (*goal.Host, error) {
 	return h, nil
 }
 
-// write writes files to the host, and reports where the old ones were backed up.
-func write(ctx context.Context, e Env, files []host.File) error {
-	kept, err := e.Host.WriteFiles(ctx, files)
-	if err != nil {
-		return err
-	}
-	for i, k := range kept {
-		if k != "" && i < len(files) {
-			e.Keep(files[i].Path, k)
-		}
-	}
-	return nil
+// IsLeaving reports whether an address belongs to a host that was removed from the file.
+func (e Env) IsLeaving(address string) bool {
+	id := e.At(address)
+	h, seen := e.Have.Hosts[id]
+	return e.Goal.Departs(id, seen && !h.Unlisted)
 }
 
-// refreshCopies updates the installed services' copies of root's files, after those were written.
-func refreshCopies(ctx context.Context, e Env, h *goal.Host) error {
-	var installed []*service.Service
-	have := e.Have.Hosts[model.HostID(e.Host.Name())]
-	for v, s := range h.Services {
-		if !have.Components[v].Disk.Is("") {
-			installed = append(installed, s)
-		}
-	}
-	return service.RefreshCopies(ctx, e.Host, installed)
+// Draining holds the operator's settings for all drains.
+type Draining struct {
+	Until time.Time // the deadline
+	// Force deletes pods that have no controller, and proceeds after the deadline.
+	Force bool
 }
 
-// sh runs a script on the host, with args as $1, $2, … Its name says what it does, in progress messages and errors.
-func sh(ctx context.Context, e Env, name, script string, args ...string) (string, error) {
-	return shDetached(ctx, e, name, "", script, args...)
-}
-
-// shDetached is sh in a transient unit, which keeps running if the connection breaks.
-func shDetached(ctx context.Context, e Env, name, unit, script string, args ...string) (string, error) {
-	return host.Output(ctx, e.Host, host.Script{What: name, Text: "set -eu\n" + script, Args: args, Unit: unit})
-}
-
-// said returns a script's error with all of its stderr, instead of the exit status and the last line.
-func said(err error) error {
-	if exit, is := errors.AsType[*host.ExitError](err); is && strings.TrimSpace(exit.Stderr) != "" {
-		return host.Errorf(exit.Host, "%s: %s", exit.What, strings.TrimSpace(exit.Stderr))
-	}
-	return err
-}
+// ErrHeld means that the operator must act, and retrying does not help.
+var ErrHeld = errors.New("blocked")

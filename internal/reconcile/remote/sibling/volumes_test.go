@@ -1,4 +1,4 @@
-package step
+package sibling
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 func TestCarry(t *testing.T) {
@@ -39,7 +40,7 @@ func TestCarry(t *testing.T) {
 			from.Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
 				return hosttest.Framed(stdin, "output", c.list)
 			}, "sh")
-			files, err := carry(t.Context(), from, "cp2", []string{"/etc/extra"})
+			files, err := readFiles(t.Context(), from, "cp2", []string{"/etc/extra"})
 			if c.wrong != "" {
 				if err == nil || !strings.Contains(err.Error(), c.wrong) || !strings.Contains(err.Error(), "nothing was changed") {
 					t.Errorf("%v", err)
@@ -58,7 +59,7 @@ func TestCarry(t *testing.T) {
 func TestResolves(t *testing.T) {
 	file := &spec.Cluster{Spec: spec.Spec{LoadBalancer: spec.LoadBalancer{Kind: spec.ExternalBalancer}}}
 	h := hosttest.New("cp2")
-	e := Env{Host: h, Goal: &goal.Goal{File: file}}
+	e := remote.Env{Host: h, Goal: &goal.Goal{File: file}}
 	e.Goal.Base.Spec = file.Spec
 	h.Exit(2, "", "sh")
 	if err := resolves(t.Context(), e); err == nil || !strings.Contains(err.Error(), "cannot be resolved on cp2") {
@@ -103,7 +104,7 @@ func TestSibling(t *testing.T) {
 		if c.name == "it is being replaced" {
 			delete(g.Hosts, "cp1")
 		}
-		h, err := controlPlaneSibling(Env{Host: hosttest.New("cp4"), Goal: g, Have: have,
+		h, err := ControlPlaneNode(remote.Env{Host: hosttest.New("cp4"), Goal: g, Have: have,
 			On: func(id model.HostID) host.Host { return hosttest.New(string(id)) }})
 		if (err != nil) != (c.want == "") || err == nil && h.Name() != c.want {
 			t.Errorf("%s: from %v, %v; want %q", c.name, h, err, c.want)

@@ -1,4 +1,4 @@
-package step
+package remote
 
 import (
 	"crypto/sha256"
@@ -21,7 +21,7 @@ func TestPlaceHashes(t *testing.T) {
 		t.Helper()
 		return testenv.CreateFile(t, filepath.Join(dir, at), text, 0o755)
 	}
-	name := func(of, program string) string { return "sha256/" + sum(of) + "/" + program }
+	name := func(of, binary string) string { return "sha256/" + sum(of) + "/" + binary }
 	put("seed/"+name("etcd", "etcd"), "etcd")
 	put("seed/"+name("runc", "runc"), "swapped")
 	put("store/"+name("runc", "runc"), "runc")

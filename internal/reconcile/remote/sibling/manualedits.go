@@ -1,4 +1,4 @@
-package step
+package sibling
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/clone"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeadm"
@@ -25,7 +26,7 @@ import (
 // its API server may be unable to decrypt Secrets. The configuration that is stored in the cluster does not change.
 
 // manualEdits reads a component's manifest on a sibling. It returns the edits, and kubeadm's configuration with their flags.
-func manualEdits(ctx context.Context, e Env, from host.Host, to *goal.Host, v model.Component, config []byte) (clone.Edits, []byte, error) {
+func manualEdits(ctx context.Context, e remote.Env, from host.Host, to *goal.Host, v model.Component, config []byte) (clone.Edits, []byte, error) {
 	file := component.ManifestPath(e.Goal.Layout, v)
 	text, err := from.ReadFile(ctx, file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -52,11 +53,11 @@ func manualEdits(ctx context.Context, e Env, from host.Host, to *goal.Host, v mo
 }
 
 // editedPaths returns the volumes and files that a sibling's edits need on a host that does not have its own manifests yet.
-func editedPaths(ctx context.Context, e Env, h *goal.Host, config []byte) (mounts []kubeadm.HostPathMount, files []string, _ error) {
+func editedPaths(ctx context.Context, e remote.Env, h *goal.Host, config []byte) (mounts []kubeadm.HostPathMount, files []string, _ error) {
 	if e.Have.At(e.ID()).Components[model.APIServer].Disk.Not("") {
 		return nil, nil, nil
 	}
-	from, err := controlPlaneSibling(e)
+	from, err := ControlPlaneNode(e)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -70,8 +71,8 @@ func editedPaths(ctx context.Context, e Env, h *goal.Host, config []byte) (mount
 	return mounts, lists.Without(files, pki.SharedPaths(e.Goal.Layout.PKI)), nil
 }
 
-// editedManifests returns the paths of the host's own manifests that have manual edits.
-func editedManifests(ctx context.Context, e Env, config []byte) (paths []string, _ error) {
+// EditedManifests returns the paths of the host's own manifests that have manual edits.
+func EditedManifests(ctx context.Context, e remote.Env, config []byte) (paths []string, _ error) {
 	for _, v := range component.MadeByKubeadm {
 		edits, _, err := manualEdits(ctx, e, e.Host, e.Goal.Hosts[e.ID()], v, config)
 		if edits.Manual() { // even if kubeadm's configuration could not hold them
@@ -100,16 +101,16 @@ func withFlags(config []byte, v model.Component, flags map[string][]string, etcd
 	return doc.Text()
 }
 
-// likeSibling returns an adopted cluster's configuration with a sibling's flags, or nil in other clusters. The sibling's other edits
+// KubeadmConfig returns an adopted cluster's configuration with a sibling's flags, or nil in other clusters. The sibling's other edits
 // become a patch, which is written to the host and added to of.
-func likeSibling(ctx context.Context, e Env, h *goal.Host, v model.Component, of *component.Inputs) ([]byte, error) {
-	config, err := kubeadmConfig(ctx, e)
+func KubeadmConfig(ctx context.Context, e remote.Env, h *goal.Host, v model.Component, of *component.Inputs) ([]byte, error) {
+	config, err := remote.KubeadmConfig(ctx, e)
 	if err != nil || config == nil {
 		return nil, err
 	}
-	from, err := controlPlaneSibling(e)
+	from, err := ControlPlaneNode(e)
 	if err != nil {
-		if _, none := restoredKubeadm(ctx, e); none == nil || e.Have.At(e.ID()).Runs(model.APIServer) {
+		if _, none := remote.RestoredKubeadm(ctx, e); none == nil || e.Have.At(e.ID()).Runs(model.APIServer) {
 			return config, nil // it is the only control plane node
 		}
 		return nil, err

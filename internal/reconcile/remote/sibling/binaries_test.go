@@ -1,4 +1,4 @@
-package step
+package sibling
 
 import (
 	"context"
@@ -14,19 +14,10 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
-	"quorate.dev/quorate/internal/util/testenv"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/remotetest"
 )
-
-func plant(t *testing.T, dir string, files map[string]string) {
-	t.Helper()
-	for p, text := range files {
-		p = filepath.Join(dir, p)
-		if err := os.MkdirAll(filepath.Dir(p), 0o750); err != nil {
-			t.Fatal(err)
-		}
-		testenv.WriteFile(t, p, text, 0o640)
-	}
-}
 
 // The files that a unit references are gathered recursively, but of a data directory only the directory itself.
 func TestGather(t *testing.T) {
@@ -35,10 +26,10 @@ func TestGather(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	plant(t, dir, map[string]string{"config.yaml": "kubeconfig: " + dir + "/conf.kubeconfig\n",
+	remotetest.CreateFiles(t, dir, map[string]string{"config.yaml": "kubeconfig: " + dir + "/conf.kubeconfig\n",
 		"conf.kubeconfig": "certificate-authority: " + dir + "/ca.pem", "ca.pem": "x", "data/member/db": "secret",
 		"net.d/10.conflist": "{}", "nginx/logs/error.log": "", "nginx/logs/old/x": "", "other": ""})
-	files, folders, err := gather(t.Context(), hosttest.Local("cp1"), []string{dir + "/config.yaml", dir + "/data",
+	files, dirs, err := remote.Gather(t.Context(), hosttest.Local("cp1"), []string{dir + "/config.yaml", dir + "/data",
 		backup.WithFiles + dir + "/net.d", backup.WithDirs + dir + "/nginx", dir + "/nginx", dir + "/absent", backup.WithFiles + dir + "/absent"})
 	if err != nil {
 		t.Fatal(err)
@@ -47,14 +38,14 @@ func TestGather(t *testing.T) {
 	if got := short(slices.Sorted(maps.Keys(files))); got != "ca.pem conf.kubeconfig config.yaml net.d/10.conflist" {
 		t.Errorf("files: %s", got)
 	}
-	if got := short(slices.Sorted(maps.Keys(folders))); got != dir+" data net.d nginx nginx/logs" {
+	if got := short(slices.Sorted(maps.Keys(dirs))); got != dir+" data net.d nginx nginx/logs" {
 		t.Errorf("folders: %s", got)
 	}
-	if f := files[dir+"/ca.pem"]; f.Mode != 0o640 || string(f.Text) != "x" || folders[dir+"/data"].Mode != 0o750 {
-		t.Errorf("%+v, %+v", f, folders[dir+"/data"])
+	if f := files[dir+"/ca.pem"]; f.Mode != 0o640 || string(f.Text) != "x" || dirs[dir+"/data"].Mode != 0o750 {
+		t.Errorf("%+v, %+v", f, dirs[dir+"/data"])
 	}
-	plant(t, dir, map[string]string{"big": strings.Repeat("x", carryBytes+1)})
-	if _, _, err := gather(t.Context(), hosttest.Local("cp1"), []string{dir + "/big"}); err == nil ||
+	remotetest.CreateFiles(t, dir, map[string]string{"big": strings.Repeat("x", remote.MaxConfigBytes+1)})
+	if _, _, err := remote.Gather(t.Context(), hosttest.Local("cp1"), []string{dir + "/big"}); err == nil ||
 		!strings.Contains(err.Error(), "too much") {
 		t.Errorf("a large file: %v", err)
 	}
@@ -66,7 +57,7 @@ func TestPrograms(t *testing.T) {
 	dir := t.TempDir()
 	at := layout.Systemd()
 	at.Own.Seed, at.Own.Store, at.Own.Kept, at.CNI.Others = dir+"/seed", dir+"/store", dir+"/kept", []string{dir + "/cni", dir + "/none"}
-	plant(t, dir, map[string]string{"a/etcd": "etcd", "a/etcdctl": "ctl", "a/web": "x", "cni/bridge": "bridge"})
+	remotetest.CreateFiles(t, dir, map[string]string{"a/etcd": "etcd", "a/etcdctl": "ctl", "a/web": "x", "cni/bridge": "bridge"})
 	for _, p := range []string{"a/etcd", "a/etcdctl", "a/web", "cni/bridge"} {
 		if err := os.Chmod(filepath.Join(dir, p), 0o755); err != nil {
 			t.Fatal(err)
@@ -75,7 +66,7 @@ func TestPrograms(t *testing.T) {
 	run := func(call string, args ...string) string {
 		t.Helper()
 		out, err := host.Output(t.Context(), hosttest.Local("cp1"),
-			host.Script{What: call, Text: at.Script(programsScript + "\n" + call), Args: args})
+			host.Script{What: call, Text: at.Script(binariesScript + "\n" + call), Args: args})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -91,7 +82,7 @@ func TestPrograms(t *testing.T) {
 		args = append(args, w[0]+" 755 "+strings.Replace(strings.Replace(w[3], "/a/", "/b/", 1), "/cni/", "/b/", 1))
 	}
 	ctl, _, _ := strings.Cut(args[1], " ")
-	plant(t, dir, map[string]string{"b/etcd": "an older one", "seed/sha256/" + ctl + "/etcdctl": "ctl"})
+	remotetest.CreateFiles(t, dir, map[string]string{"b/etcd": "an older one", "seed/sha256/" + ctl + "/etcdctl": "ctl"})
 	if lacks := run(`place "$@"`, args...); lacks != dir+"/b/etcd\n"+dir+"/b/bridge" {
 		t.Errorf("it lacks %q", lacks)
 	}
@@ -113,8 +104,8 @@ func TestUnfitEtcd(t *testing.T) {
 			return hosttest.Framed(stdin, "unit kube-etcd.service", "FragmentPath=/u\n", "file /u", "[Service]\nExecStart=/bin/etcd "+flag+"\n",
 				"mode /u", "644 0:0 root:root\n", "output", "")
 		}, "sh")
-		_, e := shrinking(h)
-		_, err := programsOf(t.Context(), e, h, model.Etcd)
+		e := remote.Env{Goal: &goal.Goal{Layout: layout.Systemd().With(nil, nil, map[string]string{"etcd": "kube-etcd"})}}
+		_, err := BinariesOf(t.Context(), e, h, model.Etcd)
 		if (err != nil) != (want != "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", flag, err)
 		}
