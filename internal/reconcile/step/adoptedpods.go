@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
@@ -24,7 +25,7 @@ const forceNew = "force-new-cluster"
 
 // amendFound edits an adopted manifest to match the goal: the current one, or one that was moved aside to stop or restart its pod.
 // It returns false if there is neither, and kubeadm then writes one.
-func amendFound(ctx context.Context, e remote.Env, r Request, h *goal.Host, v model.Component, svc *service.Service) (bool, error) {
+func amendFound(ctx context.Context, e remote.Env, r change.Request, h *goal.Host, v model.Component, svc *service.Service) (bool, error) {
 	aside := path.Join(e.Goal.Layout.Own.Stopped, path.Base(svc.Path()))
 	text, err := e.Host.ReadFile(ctx, svc.Path())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -49,10 +50,10 @@ func amendFound(ctx context.Context, e remote.Env, r Request, h *goal.Host, v mo
 		}
 	}
 	if err == nil && v == model.APIServer && e.Goal.Layout.Origins.EtcdBesidePods() {
-		pod, err = pod.Set("etcd-servers", strings.Join(etcdServers(e, r, pod.Flags().List("etcd-servers")), ","))
+		pod, err = pod.Set("etcd-servers", strings.Join(change.EtcdServers(e, r, pod.Flags().List("etcd-servers")), ","))
 	}
 	if err == nil && v == model.APIServer {
-		pod, err = withEncryption(e, e.ID(), pod)
+		pod, err = change.WithEncryption(e, e.ID(), pod)
 	}
 	if err == nil && v == model.Etcd && pod.Flags().Has(forceNew) { // left from a manual recovery; it would remove the other members
 		pod, err = pod.Set(forceNew)
@@ -85,14 +86,14 @@ func amendFound(ctx context.Context, e remote.Env, r Request, h *goal.Host, v mo
 
 // writeManifest writes an adopted static pod's manifest. If that restarts an API server, new connections go to the others meanwhile,
 // and the caller must call AwaitGate.
-func writeManifest(ctx context.Context, e remote.Env, r Request, manifest host.File, restartsAPI bool) error {
+func writeManifest(ctx context.Context, e remote.Env, r change.Request, manifest host.File, restartsAPI bool) error {
 	if restartsAPI {
 		if err := remote.GatePod(ctx, e); err != nil {
 			return err
 		}
 	}
 	if err := remote.Write(ctx, e, []host.File{manifest}); err != nil || !restartsAPI || len(r.Pods) > 0 {
-		return err // restartWithPods stops the server, and waits for the gate
+		return err // RestartWithPods stops the server, and waits for the gate
 	}
 	_, err := remote.Sh(ctx, e, "wait for the old API server to exit", e.Goal.Layout.Script(remote.LingerScript))
 	return err
@@ -100,7 +101,7 @@ func writeManifest(ctx context.Context, e remote.Env, r Request, manifest host.F
 
 // setInitialCluster sets the initial cluster flags of a member without data.
 func setInitialCluster(ctx context.Context, e remote.Env, h *goal.Host, pod edit.Pod) (edit.Pod, error) {
-	state, members, err := beginsWith(ctx, e, h)
+	state, members, err := change.InitialCluster(ctx, e, h)
 	if err != nil {
 		return pod, err
 	}
@@ -114,7 +115,7 @@ func setInitialCluster(ctx context.Context, e remote.Env, h *goal.Host, pod edit
 }
 
 // editPods edits the manifests of adopted static pods, and restarts them. One that only has to reread its keys keeps its manifest.
-func editPods(ctx context.Context, e remote.Env, r Request) error {
+func editPods(ctx context.Context, e remote.Env, r change.Request) error {
 	rereading := lists.Where(r.Set, func(v model.Component) bool { return onlyRereads(e, r, v) })
 	for _, v := range rereading {
 		if err := restartFoundPod(ctx, e, r, v); err != nil {
@@ -124,10 +125,10 @@ func editPods(ctx context.Context, e remote.Env, r Request) error {
 	if r.Set = lists.Without(r.Set, rereading); len(r.Set) == 0 {
 		return nil
 	}
-	return InOrder(ctx, e, r, installFiles, holdKubelet, hastenKubelet, editManifests, setOverridesAside, restartGated, startJobs)
+	return change.InOrder(ctx, e, r, change.InstallFiles, change.HoldKubelet, change.HastenKubelet, editManifests, change.SetOverridesAside, restartGated, change.Start)
 }
 
-func editManifests(ctx context.Context, e remote.Env, r Request) error {
+func editManifests(ctx context.Context, e remote.Env, r change.Request) error {
 	h := e.Goal.Host(e.ID())
 	for _, v := range r.Outdated(e) {
 		if !h.Services[v].IsPod() {
@@ -135,7 +136,7 @@ func editManifests(ctx context.Context, e remote.Env, r Request) error {
 		}
 		exists, err := amendFound(ctx, e, r, h, v, h.Services[v])
 		if err == nil && !exists {
-			err = generateManifest(ctx, e, r, v)
+			err = change.GenerateManifest(ctx, e, r, v)
 		}
 		if err != nil {
 			return err
@@ -145,14 +146,14 @@ func editManifests(ctx context.Context, e remote.Env, r Request) error {
 }
 
 // restartGated keeps new connections away from an API server that restarts because its etcd member has new keys.
-func restartGated(ctx context.Context, e remote.Env, r Request) error {
+func restartGated(ctx context.Context, e remote.Env, r change.Request) error {
 	if len(r.Pods) == 0 || r.Set[0] != model.Etcd || e.Have.At(e.ID()).Components[model.Etcd].Running != model.OlderKeys() {
-		return restartWithPods(ctx, e, r)
+		return change.RestartWithPods(ctx, e, r)
 	}
 	if err := remote.GatePod(ctx, e); err != nil {
 		return err
 	}
-	if err := restartWithPods(ctx, e, r); err != nil {
+	if err := change.RestartWithPods(ctx, e, r); err != nil {
 		return err
 	}
 	return remote.AwaitGate(ctx, e)

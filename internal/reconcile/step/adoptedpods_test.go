@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
 )
@@ -49,7 +50,7 @@ spec:
 			}, "sh")
 			svc := service.MadeService("kube-apiserver", service.AdoptedPods{StaticPods: service.Pods(at)}, service.Made{Flags: c.flags}, nil)
 			e := remote.Env{Host: h, Goal: &goal.Goal{Layout: at}, Keep: func(string, string) {}}
-			done, err := amendFound(t.Context(), e, Request{}, nil, model.APIServer, &svc)
+			done, err := amendFound(t.Context(), e, change.Request{}, nil, model.APIServer, &svc)
 			got, _ := h.ReadFile(t.Context(), there)
 			if err != nil || done != (c.want != "") || string(got) != c.want {
 				t.Errorf("%v, done %t:\n%s", err, done, got)
@@ -78,7 +79,7 @@ func comesBackFrom(t *testing.T, aside string) {
 	have, want := model.New("t"), &model.Host{}
 	have.Edit("cp1", func(h *model.Host) { h.Components[model.APIServer].Disk = model.Is("") })
 	want.Components[model.APIServer].Disk = model.Is("as found")
-	r := Request{Want: want, Set: []model.Component{model.APIServer}}
+	r := change.Request{Want: want, Set: []model.Component{model.APIServer}}
 	at.Origins = model.AllOf(model.FoundPods)
 	e := remote.Env{Host: h, Have: have, Goal: &goal.Goal{Layout: at, File: &spec.Cluster{}}, Keep: func(string, string) {}}
 	adopted := &goal.Host{Origin: model.FoundPods}

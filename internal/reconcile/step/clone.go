@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/remote/sibling"
 	"quorate.dev/quorate/internal/render/clone"
@@ -19,7 +20,7 @@ import (
 
 // makeAlike clones a component from another host: its unit and all files that it references, with newly issued certificates. The unit is
 // written last, because that marks the component as installed.
-func makeAlike(ctx context.Context, e remote.Env, r Request, v model.Component) error {
+func makeAlike(ctx context.Context, e remote.Env, r change.Request, v model.Component) error {
 	if e.Goal.Layout.Origins.EtcdBesidePods() { // the host's other binaries are quorate's own, so no step has copied these
 		if _, err := sibling.CopyBinaries(ctx, e, v); err != nil {
 			return err
@@ -81,13 +82,13 @@ func makeAlike(ctx context.Context, e remote.Env, r Request, v model.Component) 
 }
 
 // leadAlike sets the desired API servers in the cloned nginx configuration.
-func leadAlike(e remote.Env, r Request, v model.Component, files []host.File) error {
+func leadAlike(e remote.Env, r change.Request, v model.Component, files []host.File) error {
 	at := e.Goal.Layout.Nginx.Config
 	i := slices.IndexFunc(files, func(f host.File) bool { return f.Path == at })
 	if v != model.Nginx || i < 0 {
 		return nil
 	}
-	text, err := led(e, r, string(files[i].Content))
+	text, err := change.WithAPIServers(e, r, string(files[i].Content))
 	if err != nil {
 		return fmt.Errorf("%s: %w", at, err)
 	}
@@ -97,7 +98,7 @@ func leadAlike(e remote.Env, r Request, v model.Component, files []host.File) er
 
 // unitAlike returns the files of the cloned unit itself. It reuses an environment file that another unit has already brought, but
 // replaces one that an earlier etcd left behind.
-func unitAlike(ctx context.Context, e remote.Env, r Request, v model.Component, pair clone.Pair, u remote.Unit,
+func unitAlike(ctx context.Context, e remote.Env, r change.Request, v model.Component, pair clone.Pair, u remote.Unit,
 	has map[string][]byte) ([]host.File, error) {
 	of := u.Written
 	of.Env = slices.Clone(of.Env)

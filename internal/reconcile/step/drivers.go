@@ -5,13 +5,14 @@ import (
 	"fmt"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
 // drivers has the driver of each method.
-var drivers = [goal.NumMethods]Func{
+var drivers = [goal.NumMethods]change.Func{
 	goal.EditProxy:  updateProxy,
 	goal.EditUnit:   editUnits,
 	goal.EditPod:    editPods,
@@ -20,7 +21,7 @@ var drivers = [goal.NumMethods]Func{
 }
 
 // applyRequest hands each component to the driver that the goal has chosen for it. It changes nothing if one has no driver.
-func applyRequest(ctx context.Context, e remote.Env, r Request) error {
+func applyRequest(ctx context.Context, e remote.Env, r change.Request) error {
 	h, err := e.Desired(e.ID())
 	if err != nil {
 		return err

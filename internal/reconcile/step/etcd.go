@@ -7,12 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/feature"
-	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/host"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
@@ -120,47 +116,4 @@ func (s Run) drainMember(ctx context.Context, e remote.Env) (restore func()) {
 		return func() {}
 	}
 	return remote.DrainVoter(ctx, e, s.ID)
-}
-
-// bootstrapFile returns the initial cluster settings for a member without data, in a file that does not survive a reboot. A manifest from
-// kubeadm contains those settings itself.
-func bootstrapFile(ctx context.Context, e remote.Env, h *goal.Host) ([]host.File, error) {
-	if e.Have.Hosts[e.ID()].Etcd.Data.Is(true) || h.Services[model.Etcd].Made != nil {
-		return nil, nil
-	}
-	state, members, err := beginsWith(ctx, e, h)
-	if err != nil {
-		return nil, err
-	}
-	return []host.File{etcd.BootstrapFile(e.Goal.Layout.Etcd, state, members)}, nil
-}
-
-// beginsWith returns the initial cluster state and members for a member without data: those of a new cluster, or the existing cluster's
-// current member list.
-func beginsWith(ctx context.Context, e remote.Env, h *goal.Host) (etcd.State, []topology.Node, error) {
-	if !e.Have.Bootstrapped() {
-		return etcd.New, e.Goal.Base.EtcdMembers, nil
-	}
-	if e.Have.Hosts[e.ID()].Etcd.Data.Is(true) {
-		return etcd.Existing, e.Goal.Base.EtcdMembers, nil // it resumes from its data
-	}
-	c, err := e.Etcd(ctx)
-	if err != nil {
-		return "", nil, err
-	}
-	list, err := c.Members(ctx)
-	if err != nil {
-		return "", nil, err
-	}
-	var members []topology.Node
-	for _, m := range list {
-		name := m.Name
-		if slices.Contains(m.PeerURLs, e.Goal.Layout.Etcd.PeerURL(h.Node.Address)) {
-			name = h.Node.Name
-		}
-		for _, u := range m.PeerURLs {
-			members = append(members, topology.Node{Name: name, Address: etcd.HostOf(u)})
-		}
-	}
-	return etcd.Existing, members, nil
 }

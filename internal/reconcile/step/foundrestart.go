@@ -8,20 +8,21 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeadm"
 )
 
 // onlyRereads reports whether a static pod is as desired, except that its keys have changed since it started.
-func onlyRereads(e remote.Env, r Request, v model.Component) bool {
+func onlyRereads(e remote.Env, r change.Request, v model.Component) bool {
 	is, want := e.Have.Hosts[e.ID()].Components[v], r.Want.Components[v]
 	return want.Pod && is.Running == model.OlderKeys() && model.Same(is.Disk, want.Disk) && len(r.Pods) == 0
 }
 
 // restartFoundPod restarts a static pod of an adopted cluster, whose hosts may lack crictl. It ends the process, and the kubelet starts
 // it again. An API server that needs the flag for its first encryption key gets a new manifest instead.
-func restartFoundPod(ctx context.Context, e remote.Env, r Request, v model.Component) error {
+func restartFoundPod(ctx context.Context, e remote.Env, r change.Request, v model.Component) error {
 	svc := e.Goal.Host(e.ID()).Services[v]
 	if v != model.APIServer {
 		_, err := remote.ShDetached(ctx, e, "restart "+svc.Name, "restart-"+v.String(), e.Goal.Layout.Script(service.Workloads+remote.RestartPodScript),
@@ -34,7 +35,7 @@ func restartFoundPod(ctx context.Context, e remote.Env, r Request, v model.Compo
 	}
 	pod, err := edit.ReadPod(string(text))
 	if err == nil {
-		pod, err = withEncryption(e, e.ID(), pod)
+		pod, err = change.WithEncryption(e, e.ID(), pod)
 	}
 	if err != nil {
 		return fmt.Errorf("%s of %s: %w", svc.Path(), e.ID(), err)
@@ -51,20 +52,6 @@ func restartFoundPod(ctx context.Context, e remote.Env, r Request, v model.Compo
 	_, err = remote.ShDetached(ctx, e, "restart "+svc.Name, "restart-apiserver",
 		e.Goal.Layout.Script(remote.LingerScript+"\n"+remote.RestartPodScript+component.AwaitGate), svc.Name)
 	return err
-}
-
-// flagged is an adopted manifest or unit.
-type flagged[T any] interface {
-	Flags() edit.Flags
-	Set(name string, values ...string) (T, error)
-}
-
-// withEncryption points an adopted API server to an encryption configuration that quorate has written, unless it names one already.
-func withEncryption[T flagged[T]](e remote.Env, id model.HostID, server T) (T, error) {
-	if e.Have.Hosts[id].Keyring.Generations[model.EncryptionKey] == 0 || server.Flags().Has(component.EncryptionFlag) {
-		return server, nil
-	}
-	return server.Set(component.EncryptionFlag, e.Goal.Layout.PKI.Encryption)
 }
 
 // encryptInKubeadm does the same in kubeadm's configuration, so that the flag survives kubeadm upgrade, and kubeadm join sets it.

@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/testenv"
@@ -31,7 +32,7 @@ func written(t *testing.T, name string) string {
 }
 
 // shrinking returns a request for the first of three control plane nodes, while the other two are being removed.
-func shrinking(h host.Host) (Request, remote.Env) {
+func shrinking(h host.Host) (change.Request, remote.Env) {
 	at := layout.Systemd().With(map[string]string{"loadBalancer": "/data/k8s/kube-nginx/kube-nginx.conf"}, nil,
 		map[string]string{"etcd": "kube-etcd"})
 	at.Origins = model.AllOf(model.FoundUnits)
@@ -51,7 +52,7 @@ func shrinking(h host.Host) (Request, remote.Env) {
 		}}
 	cp1 := model.SetOf[model.HostID]("cp1")
 	want := model.Host{Backends: model.Is(cp1), EtcdVia: model.Is(model.Route{Kind: model.EachDirectly, Backends: cp1})}
-	return Request{Want: &want}, e
+	return change.Request{Want: &want}, e
 }
 
 // Only the removed hosts are deleted from a unit. Every other byte stays, as do its mode, its owner and any unknown server.

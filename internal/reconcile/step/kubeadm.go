@@ -4,22 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/client/etcd"
-	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
-	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
-	"quorate.dev/quorate/internal/reconcile/remote/sibling"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/render/component"
@@ -102,13 +97,13 @@ func (s Addon) restartProxies(ctx context.Context, e remote.Env) error {
 }
 
 // kubeadmPods brings kubeadm's manifests to the desired state, and restarts their pods.
-func kubeadmPods(ctx context.Context, e remote.Env, r Request) error {
-	return InOrder(ctx, e, r, installFiles, holdKubelet, hastenKubelet, makePods, setOverridesAside, restartWithPods, startJobs)
+func kubeadmPods(ctx context.Context, e remote.Env, r change.Request) error {
+	return change.InOrder(ctx, e, r, change.InstallFiles, change.HoldKubelet, change.HastenKubelet, makePods, change.SetOverridesAside, change.RestartWithPods, change.Start)
 }
 
 // makePods edits an existing manifest if only its flags and image differ. Otherwise it is backed up, and kubeadm rewrites the whole file,
 // which drops any manual additions.
-func makePods(ctx context.Context, e remote.Env, r Request) error {
+func makePods(ctx context.Context, e remote.Env, r change.Request) error {
 	h := e.Goal.Host(e.ID())
 	for _, v := range r.Outdated(e) {
 		if !h.Services[v].IsPod() {
@@ -116,49 +111,13 @@ func makePods(ctx context.Context, e remote.Env, r Request) error {
 		}
 		enough, err := amend(ctx, e, h, v)
 		if err == nil && !enough {
-			err = generateManifest(ctx, e, r, v)
+			err = change.GenerateManifest(ctx, e, r, v)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// generateManifest has kubeadm write the manifest of a static pod. In an adopted cluster, it gets the settings of another node's.
-func generateManifest(ctx context.Context, e remote.Env, r Request, v model.Component) (err error) {
-	h := e.Goal.Host(e.ID())
-	state, members := etcd.State(""), []topology.Node(nil)
-	if v == model.Etcd {
-		if state, members, err = beginsWith(ctx, e, h); err != nil {
-			return err
-		}
-	}
-	in := h.Inputs
-	in.Patches = in.PatchesOf(v)
-	adopted, err := sibling.KubeadmConfig(ctx, e, h, v, &in)
-	if err != nil {
-		return err
-	}
-	if uses := r.Want.EtcdVia.Or(model.Route{}).Backends; !uses.IsEmpty() {
-		in.EtcdMembers = lists.Where(in.Members, func(n topology.Node) bool { return uses.Has(model.HostID(n.Name)) })
-	}
-	config, err := component.KubeadmConfig(in, adopted, state, members)
-	if err != nil {
-		return err
-	}
-	if _, err = remote.RunPhases(ctx, e, config, h.Services[v].Made.Phase); err == nil && needsEdit(h.Services[v]) {
-		_, err = editManifest(ctx, e, h.Services[v])
-	}
-	return err
-}
-
-// needsEdit reports whether kubeadm's manifest may differ from the desired one: it has the image of an emulated version, and older patch
-// releases sort the values of a repeated flag (kubeadm#3261). An edit would remove the flags that are not listed in Others.
-func needsEdit(svc *service.Service) bool {
-	unsorted := func(values string) bool { return !slices.IsSorted(service.Each(values)) }
-	return release.Binary(svc.Version) != svc.Version ||
-		len(svc.Made.Others) > 0 && slices.ContainsFunc(slices.Collect(maps.Values(svc.Made.Flags)), unsorted)
 }
 
 // amend prepares the user's additions to a pod, and edits its manifest if only its flags and image differ.
@@ -171,7 +130,7 @@ func amend(ctx context.Context, e remote.Env, h *goal.Host, v model.Component) (
 		return false, err
 	}
 	if v != model.Etcd || have.Etcd.Data.Is(true) { // a member without data needs new initial cluster flags
-		if enough, err = editManifest(ctx, e, svc); enough || err != nil {
+		if enough, err = change.EditManifest(ctx, e, svc); enough || err != nil {
 			return enough, err
 		}
 	}
@@ -217,22 +176,4 @@ done`, e.Goal.Layout.Kubelet.Patches, e.Goal.Layout.Own.Kept, svc.Name, strings.
 			"DirectoryOrCreate (spec.components.%s.extraVolumes); nothing was changed", strings.Join(strings.Fields(missing), ", "), e.ID(), svc.Name)
 	}
 	return err
-}
-
-// editManifest changes the flags and the image in a component's manifest, if nothing else differs. It reports whether that was enough.
-func editManifest(ctx context.Context, e remote.Env, svc *service.Service) (bool, error) {
-	at, from := svc.Path(), []string{svc.Path()}
-	if e.Have.At(e.ID()).Move.Begun { // BeginMove has moved it aside
-		from = append(from, path.Join(e.Goal.Layout.Own.Stopped, path.Base(at)))
-	}
-	text, err := remote.Sh(ctx, e, "read the manifest", `for f; do [ ! -f "$f" ] || exec cat "$f"; done`, from...)
-	if err != nil || text == "" {
-		return false, err
-	}
-	text = strings.TrimRight(text, "\n") + "\n" // command output is trimmed
-	edited, is := svc.Made.Edit(svc.Name, text)
-	if !is || edited == text && len(from) == 1 {
-		return is, nil
-	}
-	return true, remote.Write(ctx, e, []host.File{{Path: at, Content: []byte(edited), Mode: 0o600}})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
@@ -37,7 +38,7 @@ done`
 
 // shareAddresses lets a load balancer bind the same addresses as one of another kind that root started, such as HAProxy. Linux allows
 // that only if the sockets have the same owner, which chown can change.
-func shareAddresses(ctx context.Context, e remote.Env, r Request) error {
+func shareAddresses(ctx context.Context, e remote.Env, r change.Request) error {
 	at, have := e.Goal.Layout, e.Have.At(e.ID())
 	for _, v := range r.Set {
 		if !slices.Contains(model.LocalLBs, v) {

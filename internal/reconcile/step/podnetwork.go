@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/component"
 )
@@ -25,7 +26,7 @@ func (Run) podNetworkReady(c model.Cluster, h model.Host) error {
 }
 
 // dropTunnel deletes the VXLAN link of a host that moves, because the link keeps its local address. The pod network then creates a new one.
-func dropTunnel(ctx context.Context, e remote.Env, r Request) (err error) {
+func dropTunnel(ctx context.Context, e remote.Env, r change.Request) (err error) {
 	const v = model.PodNetwork
 	have := e.Have.At(e.ID())
 	if have.Move.Active() && slices.Contains(r.Set, v) && !model.Same(have.Components[v].Running, r.Want.Components[v].Running) {

@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/remote/remotetest"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -20,11 +21,11 @@ func indexOf(scripts []string, text string) int {
 func TestGateIsAwaitedAfterTheKubeletStarts(t *testing.T) {
 	e, scripts := remotetest.Recording()
 	api := []model.Component{model.APIServer}
-	r := Request{Want: &model.Host{}, Set: api, Pods: api}
+	r := change.Request{Want: &model.Host{}, Set: api, Pods: api}
 	if err := writeManifest(t.Context(), e, r, host.File{Path: "/kube-apiserver.yaml", Mode: 0o600}, true); err != nil {
 		t.Fatal(err)
 	}
-	if err := restartWithPods(t.Context(), e, r); err != nil {
+	if err := change.RestartWithPods(t.Context(), e, r); err != nil {
 		t.Fatal(err)
 	}
 	if start := indexOf(*scripts, "start --no-block $UNIT_KUBELET"); start < 0 || indexOf(*scripts, "quorate-gate.service") <= start {
@@ -38,11 +39,11 @@ func TestGateIsAwaitedAfterTheRestartJob(t *testing.T) {
 	running := &model.Host{Reached: model.Is(true)}
 	running.Components[model.APIServer] = model.ComponentState{Pod: true, Running: model.Is("old")}
 	e.Have.Edit("cp1", func(h *model.Host) { *h = *running })
-	r := Request{Want: running, Set: []model.Component{model.APIServer}}
+	r := change.Request{Want: running, Set: []model.Component{model.APIServer}}
 	pod := service.MadeService("kube-apiserver", service.AdoptedPods{StaticPods: service.Pods(e.Goal.Layout)}, service.Made{}, nil)
 	e.Goal.Hosts["cp1"].Services[model.APIServer] = &pod
 	testenv.Check(t, writeManifest(t.Context(), e, r, host.File{Path: pod.Path(), Mode: 0o600}, true),
-		startJobs(t.Context(), e, r))
+		change.Start(t.Context(), e, r))
 	if job := indexOf(*scripts, "changed_since"); job < 0 || indexOf(*scripts, "quorate-gate.service") <= job {
 		t.Errorf("scripts: %q", *scripts)
 	}
@@ -53,15 +54,15 @@ func TestPodsThatChangeWithTheKubeletStartOnce(t *testing.T) {
 	e, scripts := remotetest.Recording()
 	want := &model.Host{}
 	want.Components[model.Scheduler].Pod = true
-	r := Request{Want: want, Set: []model.Component{model.Kubelet, model.Scheduler}, Pods: []model.Component{model.Scheduler}}
-	if err := holdKubelet(t.Context(), e, r); err != nil || indexOf(*scripts, "systemctl stop $UNIT_KUBELET") < 0 {
+	r := change.Request{Want: want, Set: []model.Component{model.Kubelet, model.Scheduler}, Pods: []model.Component{model.Scheduler}}
+	if err := change.HoldKubelet(t.Context(), e, r); err != nil || indexOf(*scripts, "systemctl stop $UNIT_KUBELET") < 0 {
 		t.Errorf("the kubelet was not stopped: %v", err)
 	}
 	pod := service.MadeService("kube-scheduler", service.Pods(e.Goal.Layout), service.Made{}, nil)
 	for _, v := range r.Set {
 		e.Goal.Hosts["cp1"].Services[v], want.Components[v].Running = &pod, model.Is("new")
 	}
-	if err := startJobs(t.Context(), e, r); err != nil || indexOf(*scripts, "changed_since") >= 0 {
+	if err := change.Start(t.Context(), e, r); err != nil || indexOf(*scripts, "changed_since") >= 0 {
 		t.Errorf("%v; scripts: %q", err, *scripts)
 	}
 }

@@ -1,15 +1,12 @@
 package step
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
-	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/util/lists"
@@ -69,50 +66,6 @@ func podsSettled(o on, h *model.Host) error {
 		}
 	}
 	return nil
-}
-
-// holdKubeletScript keeps the kubelet from seeing a new manifest until StopPodsScript has run, for at most a minute.
-const holdKubeletScript = `systemctl stop quorate-hold.timer 2>/dev/null || true
-systemd-run -q --collect --unit=quorate-hold --on-active=60 --timer-property=AccuracySec=1s systemctl start $UNIT_KUBELET
-systemctl stop $UNIT_KUBELET`
-
-// holdKubelet stops the kubelet before a manifest changes, if its pods are about to restart with it.
-func holdKubelet(ctx context.Context, e remote.Env, r Request) (err error) {
-	if len(r.Pods) > 0 && slices.ContainsFunc(r.Set, func(v model.Component) bool { return r.Want.Components[v].Pod }) {
-		_, err = remote.Sh(ctx, e, "pause the kubelet", e.Goal.LayoutOn(e.ID()).Script(holdKubeletScript))
-	}
-	return err
-}
-
-// hastenKubelet saves a running kubelet's retry delay for the static pods whose manifests the step is about to change.
-func hastenKubelet(ctx context.Context, e remote.Env, r Request) (err error) {
-	have, at := e.Have.At(e.ID()), e.Goal.LayoutOn(e.ID())
-	changing := lists.Where(r.Set, func(v model.Component) bool {
-		is := have.Components[v]
-		return is.Pod && is.Disk.Not("") && !model.Same(is.Disk, r.Want.Components[v].Disk)
-	})
-	if len(changing) > 0 && len(r.Pods) == 0 {
-		_, err = remote.Sh(ctx, e, "watch the old static pods", service.Pods(at).RetryWhenTerminated(), lists.Map(changing, at.Unit)...)
-	}
-	return err
-}
-
-// restartWithPods restarts the kubelet together with its static pods, and stops clients before their servers. It completes even if
-// quorate is killed.
-func restartWithPods(ctx context.Context, e remote.Env, r Request) error {
-	if len(r.Pods) == 0 {
-		return nil
-	}
-	at := e.Goal.LayoutOn(e.ID())
-	var names []string
-	for _, v := range slices.Backward(r.Pods) {
-		names = append(names, at.Unit(v))
-	}
-	_, err := remote.ShDetached(ctx, e, "stop the static pods", "static-pods", at.Script(remote.StopPodsScript), names...)
-	if err == nil && r.Set[0] == model.APIServer {
-		err = remote.AwaitGate(ctx, e)
-	}
-	return err
 }
 
 // pausesKubelet reports whether the step stops the kubelet, and starts it again unchanged.

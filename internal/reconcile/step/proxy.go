@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
@@ -15,14 +16,14 @@ import (
 var proxyScript string
 
 // updateProxy sets the desired API servers in a worker's adopted proxy, and reloads it without dropping a connection.
-func updateProxy(ctx context.Context, e remote.Env, r Request) error {
+func updateProxy(ctx context.Context, e remote.Env, r change.Request) error {
 	at := e.Goal.Layout
 	config := at.Nginx.Config
 	old, err := e.Host.ReadFile(ctx, config)
 	if err != nil {
 		return fmt.Errorf("read the configuration of the worker's proxy (spec.adopted.paths.loadBalancer): %w", err)
 	}
-	text, err := led(e, r, string(old))
+	text, err := change.WithAPIServers(e, r, string(old))
 	if err != nil {
 		return host.Errorf(e.Host.Name(), "%s: %w; change its servers manually and reload the proxy, then apply again", config, err)
 	}

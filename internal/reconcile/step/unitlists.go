@@ -8,11 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
-	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/remote/sibling"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
@@ -41,7 +40,7 @@ func (s Run) listsMembers(c model.Cluster, h model.Host) error {
 }
 
 // editLists updates the lists of hosts in a component's unit.
-func editLists(ctx context.Context, e remote.Env, r Request, v model.Component) error {
+func editLists(ctx context.Context, e remote.Env, r change.Request, v model.Component) error {
 	u, err := remote.ReadUnit(ctx, e.Host, e.Goal.Layout.Service(v), v)
 	if err != nil {
 		return err
@@ -58,11 +57,11 @@ func editLists(ctx context.Context, e remote.Env, r Request, v model.Component) 
 }
 
 // withLists returns the unit with the desired hosts in its flags, and with the flags that a rotation needs.
-func withLists(ctx context.Context, e remote.Env, r Request, v model.Component, u edit.Unit) (edit.Unit, error) {
+func withLists(ctx context.Context, e remote.Env, r change.Request, v model.Component, u edit.Unit) (edit.Unit, error) {
 	switch v {
 	case model.APIServer:
 		const flag = "etcd-servers"
-		servers := etcdServers(e, r, u.Flags().List(flag))
+		servers := change.EtcdServers(e, r, u.Flags().List(flag))
 		if len(servers) == 0 {
 			return u, fmt.Errorf("--%s of %s would be empty: add a remaining host to it", flag, e.Goal.Layout.Service(v))
 		}
@@ -70,7 +69,7 @@ func withLists(ctx context.Context, e remote.Env, r Request, v model.Component, 
 		if err != nil {
 			return u, err
 		}
-		return withEncryption(e, e.ID(), u)
+		return change.WithEncryption(e, e.ID(), u)
 	case model.Etcd:
 		return withInitialCluster(ctx, e, r, u)
 	case model.ControllerManager:
@@ -82,31 +81,9 @@ func withLists(ctx context.Context, e remote.Env, r Request, v model.Component, 
 	return u, nil
 }
 
-// etcdServers returns the etcd URLs that an API server should use, given those that it uses now. Unknown URLs are preserved.
-func etcdServers(e remote.Env, r Request, current []string) (out []string) {
-	wants := r.Want.EtcdVia.Or(model.Route{})
-	var has []model.HostID
-	for _, server := range lists.Map(current, e.Goal.Readdressed) {
-		id := e.At(server)
-		if inspect.Loopback(etcd.HostOf(server)) {
-			id = e.ID()
-		}
-		if known := e.Goal.Hosts[id] != nil; e.IsLeaving(server) || known && wants.Kind == model.EachDirectly && !wants.Backends.Has(id) {
-			continue
-		}
-		out, has = append(out, server), append(has, id)
-	}
-	for _, id := range wants.Backends.List() {
-		if h := e.Goal.Hosts[id]; h != nil && !slices.Contains(has, id) {
-			out = append(out, e.Goal.Layout.Etcd.ClientURL(h.Node.Address))
-		}
-	}
-	return out
-}
-
 // withInitialCluster returns etcd's unit with the desired --initial-cluster. For a joining member, that must list exactly the existing
 // members.
-func withInitialCluster(ctx context.Context, e remote.Env, r Request, u edit.Unit) (edit.Unit, error) {
+func withInitialCluster(ctx context.Context, e remote.Env, r change.Request, u edit.Unit) (edit.Unit, error) {
 	const flag = "initial-cluster"
 	if sibling.FirstMember(e) {
 		return u.SetList(flag, u.Flags().One("name")+"="+e.Goal.Layout.Etcd.PeerURL(r.Want.Address))
@@ -152,42 +129,15 @@ func withInitialCluster(ctx context.Context, e remote.Env, r Request, u edit.Uni
 }
 
 // leadDoor updates the API servers in an adopted nginx, and reloads it.
-func leadDoor(ctx context.Context, e remote.Env, r Request) error {
+func leadDoor(ctx context.Context, e remote.Env, r change.Request) error {
 	config := e.Goal.Layout.Nginx.Config
 	old, err := e.Host.ReadFile(ctx, config)
 	if err != nil {
 		return err
 	}
-	text, err := led(e, r, string(old))
+	text, err := change.WithAPIServers(e, r, string(old))
 	if err != nil {
 		return host.Errorf(e.Host.Name(), "%s: %w; change its servers manually and reload it, then apply again", config, err)
 	}
 	return reloadWith(ctx, e, text)
-}
-
-// led returns a load balancer's configuration with the desired API servers.
-func led(e remote.Env, r Request, text string) (string, error) {
-	b, err := edit.ReadBalancer(e.Goal.Readdressed(text))
-	for _, p := range b.Pools() {
-		var has []model.HostID
-		toAPI := false
-		for _, server := range p.Servers {
-			h := e.Goal.Hosts[e.At(server.Address)]
-			has = append(has, e.At(server.Address))
-			toAPI = toAPI || strings.HasSuffix(server.Address, ":"+e.Goal.Layout.APIServer.Port) &&
-				(e.IsLeaving(server.Address) || h != nil && h.Node.ControlPlane)
-		}
-		for _, id := range r.Want.Backends.Or(model.HostSet{}).List() {
-			if h := e.Goal.Hosts[id]; err == nil && toAPI && h != nil && !slices.Contains(has, id) {
-				at, _ := strings.CutPrefix(e.Goal.Layout.APIServer.URL(h.Node.Address), "https://")
-				b, err = b.Add(p.Name, string(id), at)
-			}
-		}
-		for _, server := range p.Servers {
-			if err == nil && e.IsLeaving(server.Address) {
-				b, err = b.Remove(p.Name, server.Address)
-			}
-		}
-	}
-	return b.Text(), err
 }

@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/component"
 )
@@ -15,7 +16,7 @@ const enableClone = `systemctl daemon-reload; [ "$(systemctl is-enabled "$1")" !
 
 // editUnits changes only the binary of an existing component, and the lists of hosts in its files. On a new host, it clones the
 // component. It then starts, restarts or reloads it.
-func editUnits(ctx context.Context, e remote.Env, r Request) error {
+func editUnits(ctx context.Context, e remote.Env, r change.Request) error {
 	have := e.Have.Hosts[e.ID()]
 	for _, v := range r.Set {
 		joins := have.Components[v].Disk.Is("")
@@ -28,7 +29,7 @@ func editUnits(ctx context.Context, e remote.Env, r Request) error {
 				return err
 			}
 		}
-		err := replaceBinary(ctx, e, r, v)
+		err := change.ReplaceBinary(ctx, e, r, v)
 		switch runs := have.Runs(v); {
 		case err != nil:
 		case joins:
@@ -61,7 +62,7 @@ func editUnits(ctx context.Context, e remote.Env, r Request) error {
 }
 
 // editMember restarts a running member for a new binary or CA, but not for a new --initial-cluster, which it reads only without data.
-func editMember(ctx context.Context, e remote.Env, r Request, is model.ComponentState) error {
+func editMember(ctx context.Context, e remote.Env, r change.Request, is model.ComponentState) error {
 	if !model.Same(is.Disk, r.Want.Components[model.Etcd].Disk) {
 		if err := editLists(ctx, e, r, model.Etcd); err != nil {
 			return err

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"path"
 	"slices"
 
 	"quorate.dev/quorate/internal/client/etcd"
@@ -140,28 +138,6 @@ func (s Run) etcdSettled(ctx context.Context, e remote.Env) error {
 	if err == nil && release.Minor(is.Version) >= 6 && !precond.SameMinor(is.Storage, is.Version) {
 		return fmt.Errorf("%w: its etcd %s still uses the previous minor version's storage format", remote.ErrNotYet, is.Version)
 	}
-	return err
-}
-
-// movePrograms switches the symlinks of the step's components to the desired versions. Running processes are not affected.
-func movePrograms(ctx context.Context, e remote.Env, r Request) error {
-	h, have := e.Goal.Host(e.ID()), e.Have.At(e.ID())
-	for _, v := range r.Set {
-		if err := replaceBinary(ctx, e, r, v); err != nil {
-			return err
-		}
-	}
-	var args []string
-	links := e.Goal.Links(h)
-	for _, at := range slices.Sorted(maps.Keys(links)) {
-		if v, moves := h.MovedBy(path.Base(at)); moves && slices.Contains(r.Set, v) && have.Components[v].Disk.Is(service.OtherBinary) {
-			args = append(args, at, links[at], "")
-		}
-	}
-	if len(args) == 0 {
-		return nil
-	}
-	_, err := remote.Sh(ctx, e, "link binaries", remote.LinkScript, args...)
 	return err
 }
 
