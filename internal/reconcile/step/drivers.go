@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/driver/change"
+	"quorate.dev/quorate/internal/reconcile/driver/editproxy"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
@@ -13,7 +14,7 @@ import (
 
 // drivers has the driver of each method.
 var drivers = [goal.NumMethods]change.Func{
-	goal.EditProxy:  updateProxy,
+	goal.EditProxy:  editproxy.Apply,
 	goal.EditUnit:   editUnits,
 	goal.EditPod:    editPods,
 	goal.KubeadmPod: kubeadmPods,

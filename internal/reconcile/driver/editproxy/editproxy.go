@@ -1,4 +1,4 @@
-package step
+package editproxy
 
 import (
 	"context"
@@ -15,8 +15,8 @@ import (
 //go:embed proxy.sh
 var proxyScript string
 
-// updateProxy sets the desired API servers in a worker's adopted proxy, and reloads it without dropping a connection.
-func updateProxy(ctx context.Context, e remote.Env, r change.Request) error {
+// Apply sets the desired API servers in a worker's adopted proxy, and reloads it without dropping a connection.
+func Apply(ctx context.Context, e remote.Env, r change.Request) error {
 	at := e.Goal.Layout
 	config := at.Nginx.Config
 	old, err := e.Host.ReadFile(ctx, config)

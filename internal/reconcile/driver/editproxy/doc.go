@@ -1,0 +1,2 @@
+// Package editproxy changes the API servers in the nginx or HAProxy that a worker was adopted with.
+package editproxy
