@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/driver/change"
+	"quorate.dev/quorate/internal/reconcile/driver/editpod"
 	"quorate.dev/quorate/internal/reconcile/driver/editproxy"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
@@ -16,7 +17,7 @@ import (
 var drivers = [goal.NumMethods]change.Func{
 	goal.EditProxy:  editproxy.Apply,
 	goal.EditUnit:   editUnits,
-	goal.EditPod:    editPods,
+	goal.EditPod:    editpod.Apply,
 	goal.KubeadmPod: kubeadmPods,
 	goal.RenderUnit: renderUnits,
 }

@@ -1,4 +1,4 @@
-package step
+package editpod
 
 import (
 	"context"
@@ -18,14 +18,13 @@ import (
 	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
-	"quorate.dev/quorate/internal/util/lists"
 )
 
 const forceNew = "force-new-cluster"
 
-// amendFound edits an adopted manifest to match the goal: the current one, or one that was moved aside to stop or restart its pod.
+// editManifest edits an adopted manifest to match the goal: the current one, or one that was moved aside to stop or restart its pod.
 // It returns false if there is neither, and kubeadm then writes one.
-func amendFound(ctx context.Context, e remote.Env, r change.Request, h *goal.Host, v model.Component, svc *service.Service) (bool, error) {
+func editManifest(ctx context.Context, e remote.Env, r change.Request, h *goal.Host, v model.Component, svc *service.Service) (bool, error) {
 	aside := path.Join(e.Goal.Layout.Own.Stopped, path.Base(svc.Path()))
 	text, err := e.Host.ReadFile(ctx, svc.Path())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -112,49 +111,4 @@ func setInitialCluster(ctx context.Context, e remote.Env, h *goal.Host, pod edit
 		return pod, err
 	}
 	return pod.Set("initial-cluster-state", string(state))
-}
-
-// editPods edits the manifests of adopted static pods, and restarts them. One that only has to reread its keys keeps its manifest.
-func editPods(ctx context.Context, e remote.Env, r change.Request) error {
-	rereading := lists.Where(r.Set, func(v model.Component) bool { return onlyRereads(e, r, v) })
-	for _, v := range rereading {
-		if err := restartFoundPod(ctx, e, r, v); err != nil {
-			return err
-		}
-	}
-	if r.Set = lists.Without(r.Set, rereading); len(r.Set) == 0 {
-		return nil
-	}
-	return change.InOrder(ctx, e, r, change.InstallFiles, change.HoldKubelet, change.HastenKubelet, editManifests, change.SetOverridesAside, restartGated, change.Start)
-}
-
-func editManifests(ctx context.Context, e remote.Env, r change.Request) error {
-	h := e.Goal.Host(e.ID())
-	for _, v := range r.Outdated(e) {
-		if !h.Services[v].IsPod() {
-			continue
-		}
-		exists, err := amendFound(ctx, e, r, h, v, h.Services[v])
-		if err == nil && !exists {
-			err = change.GenerateManifest(ctx, e, r, v)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// restartGated keeps new connections away from an API server that restarts because its etcd member has new keys.
-func restartGated(ctx context.Context, e remote.Env, r change.Request) error {
-	if len(r.Pods) == 0 || r.Set[0] != model.Etcd || e.Have.At(e.ID()).Components[model.Etcd].Running != model.OlderKeys() {
-		return change.RestartWithPods(ctx, e, r)
-	}
-	if err := remote.GatePod(ctx, e); err != nil {
-		return err
-	}
-	if err := change.RestartWithPods(ctx, e, r); err != nil {
-		return err
-	}
-	return remote.AwaitGate(ctx, e)
 }

@@ -1,4 +1,4 @@
-package step
+package editpod
 
 import (
 	"context"
@@ -50,7 +50,7 @@ spec:
 			}, "sh")
 			svc := service.MadeService("kube-apiserver", service.AdoptedPods{StaticPods: service.Pods(at)}, service.Made{Flags: c.flags}, nil)
 			e := remote.Env{Host: h, Goal: &goal.Goal{Layout: at}, Keep: func(string, string) {}}
-			done, err := amendFound(t.Context(), e, change.Request{}, nil, model.APIServer, &svc)
+			done, err := editManifest(t.Context(), e, change.Request{}, nil, model.APIServer, &svc)
 			got, _ := h.ReadFile(t.Context(), there)
 			if err != nil || done != (c.want != "") || string(got) != c.want {
 				t.Errorf("%v, done %t:\n%s", err, done, got)
