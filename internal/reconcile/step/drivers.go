@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/driver/editpod"
 	"quorate.dev/quorate/internal/reconcile/driver/editproxy"
+	"quorate.dev/quorate/internal/reconcile/driver/editunit"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
@@ -16,7 +17,7 @@ import (
 // drivers has the driver of each method.
 var drivers = [goal.NumMethods]change.Func{
 	goal.EditProxy:  editproxy.Apply,
-	goal.EditUnit:   editUnits,
+	goal.EditUnit:   editunit.Apply,
 	goal.EditPod:    editpod.Apply,
 	goal.KubeadmPod: kubeadmPods,
 	goal.RenderUnit: renderUnits,

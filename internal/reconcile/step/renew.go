@@ -107,21 +107,3 @@ echo "$k"`, append([]string{at, e.Goal.Layout.Own.Kept}, units...)...)
 	}
 	return err
 }
-
-// rejoin issues a new client certificate for a kubelet that rotates its own, but has let it expire. It does nothing if the certificate is
-// embedded in the kubeconfig.
-func rejoin(ctx context.Context, e remote.Env) error {
-	h, err := e.Desired(e.ID())
-	if err != nil {
-		return err
-	}
-	_, current := component.KubeletClientFiles(e.Goal.Layout.Kubelet, nil, nil)
-	if rotates, err := remote.Sh(ctx, e, "check the kubelet's certificate", `[ ! -L "$1" ] || echo yes`, current); err != nil || rotates == "" {
-		return err
-	}
-	files, err := remote.FirstKubeletCertificate(ctx, e, h)
-	if err != nil {
-		return err
-	}
-	return remote.Write(ctx, e, files)
-}

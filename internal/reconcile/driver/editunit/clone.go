@@ -1,4 +1,4 @@
-package step
+package editunit
 
 import (
 	"context"
@@ -18,9 +18,9 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// makeAlike clones a component from another host: its unit and all files that it references, with newly issued certificates. The unit is
+// cloneComponent clones a component from another host: its unit and all files that it references, with newly issued certificates. The unit is
 // written last, because that marks the component as installed.
-func makeAlike(ctx context.Context, e remote.Env, r change.Request, v model.Component) error {
+func cloneComponent(ctx context.Context, e remote.Env, r change.Request, v model.Component) error {
 	if e.Goal.Layout.Origins.EtcdBesidePods() { // the host's other binaries are quorate's own, so no step has copied these
 		if _, err := sibling.CopyBinaries(ctx, e, v); err != nil {
 			return err
@@ -53,10 +53,10 @@ func makeAlike(ctx context.Context, e remote.Env, r change.Request, v model.Comp
 	files = slices.DeleteFunc(files, func(f host.File) bool { // these belong to the distribution
 		return strings.HasPrefix(f.Path, "/usr/") && has[f.Path] != nil
 	})
-	if err := leadAlike(e, r, v, files); err != nil {
+	if err := setAPIServers(e, r, v, files); err != nil {
 		return host.Errorf(pair.From.Name, "%w", err)
 	}
-	units, err := unitAlike(ctx, e, r, v, pair, u, has)
+	units, err := cloneUnit(ctx, e, r, v, pair, u, has)
 	if err != nil {
 		return err
 	}
@@ -81,8 +81,8 @@ func makeAlike(ctx context.Context, e remote.Env, r change.Request, v model.Comp
 	return err
 }
 
-// leadAlike sets the desired API servers in the cloned nginx configuration.
-func leadAlike(e remote.Env, r change.Request, v model.Component, files []host.File) error {
+// setAPIServers sets the desired API servers in the cloned nginx configuration.
+func setAPIServers(e remote.Env, r change.Request, v model.Component, files []host.File) error {
 	at := e.Goal.Layout.Nginx.Config
 	i := slices.IndexFunc(files, func(f host.File) bool { return f.Path == at })
 	if v != model.Nginx || i < 0 {
@@ -96,9 +96,9 @@ func leadAlike(e remote.Env, r change.Request, v model.Component, files []host.F
 	return nil
 }
 
-// unitAlike returns the files of the cloned unit itself. It reuses an environment file that another unit has already brought, but
+// cloneUnit returns the files of the cloned unit itself. It reuses an environment file that another unit has already brought, but
 // replaces one that an earlier etcd left behind.
-func unitAlike(ctx context.Context, e remote.Env, r change.Request, v model.Component, pair clone.Pair, u remote.Unit,
+func cloneUnit(ctx context.Context, e remote.Env, r change.Request, v model.Component, pair clone.Pair, u remote.Unit,
 	has map[string][]byte) ([]host.File, error) {
 	of := u.Written
 	of.Env = slices.Clone(of.Env)
@@ -122,11 +122,35 @@ func unitAlike(ctx context.Context, e remote.Env, r change.Request, v model.Comp
 		to, err = to.Set("force-new-cluster")
 	}
 	if err == nil {
-		to, err = withLists(ctx, e, r, v, to)
+		to, err = withFlags(ctx, e, r, v, to)
 	}
 	files := u.Edited(to, true)
 	for i := range files {
 		files[i].Content = pair.Paths(files[i].Content)
 	}
 	return files, err
+}
+
+// sharedEnvironment reports whether the unit of a component other than etcd reads an environment file on the host.
+func sharedEnvironment(ctx context.Context, e remote.Env, file string) (bool, error) {
+	var units []string
+	for v := range model.NumComponents {
+		if v != model.Etcd {
+			units = append(units, e.Goal.Layout.Service(v))
+		}
+	}
+	files, err := remote.Sh(ctx, e, "list the units' environment files", `systemctl show -p EnvironmentFiles --value "$@"`, units...)
+	return slices.Contains(strings.Fields(files), file), err
+}
+
+// handOverData makes the user that etcd's unit runs as the owner of the restored data.
+func handOverData(ctx context.Context, e remote.Env, u edit.Unit) error {
+	users := u.Setting("Service", "User")
+	if len(users) == 0 {
+		return nil
+	}
+	at := e.Goal.Layout.Etcd
+	_, err := remote.Sh(ctx, e, "change the owner of etcd's data", `chown -RH -- "$1:$(id -g -- "$1" || echo "$1")" "$2" "$3"`,
+		users[len(users)-1], at.Data, at.Log)
+	return err
 }

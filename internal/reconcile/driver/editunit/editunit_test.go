@@ -1,12 +1,9 @@
-package step
+package editunit
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -28,7 +25,7 @@ import (
 // written returns a file from the cluster that test/foreign/binary.sh creates.
 func written(t *testing.T, name string) string {
 	t.Helper()
-	return string(testenv.ReadFile(t, filepath.Join("..", "..", "ops", "adopt", "units", "testdata", name)))
+	return string(testenv.ReadFile(t, filepath.Join("..", "..", "..", "ops", "adopt", "units", "testdata", name)))
 }
 
 // shrinking returns a request for the first of three control plane nodes, while the other two are being removed.
@@ -77,7 +74,7 @@ func TestTakesLeavingOutOfUnits(t *testing.T) {
 				"output", "")
 		}, "sh")
 		r, e := shrinking(h)
-		if err := editLists(t.Context(), e, r, c.v); err != nil {
+		if err := editFlags(t.Context(), e, r, c.v); err != nil {
 			t.Fatal(err)
 		}
 		f, there := h.File(path)
@@ -102,7 +99,7 @@ func TestEmptyMemberAsksWhoThereIs(t *testing.T) {
 	})
 	none := errors.New("no member answers")
 	e.Etcd = func(context.Context) (*etcd.Client, error) { return nil, none }
-	if err := editUnits(t.Context(), e, r); !errors.Is(err, none) {
+	if err := Apply(t.Context(), e, r); !errors.Is(err, none) {
 		t.Errorf("%v; it ran %q", err, h.Ran())
 	}
 }
@@ -120,7 +117,7 @@ func TestMemberRestartsForItsProgram(t *testing.T) {
 		e.Have.Edit("cp1", func(h *model.Host) {
 			h.Components[model.Etcd] = model.ComponentState{Disk: model.Is(service.AsFound), Running: model.Is(running)}
 		})
-		if err := editUnits(t.Context(), e, r); err != nil || restarted != restarts {
+		if err := Apply(t.Context(), e, r); err != nil || restarted != restarts {
 			t.Errorf("running %q: restarted: %t, %v", running, restarted, err)
 		}
 	}
@@ -139,7 +136,7 @@ func TestInterruptedCloneIsEnabled(t *testing.T) {
 		e.Have.Edit("cp1", func(h *model.Host) {
 			h.Components[model.Scheduler] = model.ComponentState{Disk: model.Is(service.AsFound), Running: model.Is("")}
 		})
-		if err := editUnits(t.Context(), e, r); err != nil || enabled != cloned {
+		if err := Apply(t.Context(), e, r); err != nil || enabled != cloned {
 			t.Errorf("cloned: %t, enabled: %t, %v", cloned, enabled, err)
 		}
 	}
@@ -156,7 +153,7 @@ func TestLeadsAway(t *testing.T) {
 			"output", "/kept\n")
 	}, "sh")
 	r, e := shrinking(h)
-	if err := leadDoor(t.Context(), e, r); err != nil {
+	if err := updateNginx(t.Context(), e, r); err != nil {
 		t.Fatal(err)
 	}
 	want := config
@@ -169,49 +166,5 @@ func TestLeadsAway(t *testing.T) {
 	tail := []string{"/opt/k8s/bin/nginx", "-c", "/data/k8s/kube-nginx/kube-nginx.conf.quorate", "-p", "/data/k8s/kube-nginx"}
 	if len(args) < 5 || !slices.Equal(args[len(args)-5:], tail) {
 		t.Errorf("it is tested by %q", args)
-	}
-}
-
-// A removed host keeps nothing that could start again or give access to the cluster. A second run, as after an interruption, changes
-// nothing.
-func TestCleanUnits(t *testing.T) {
-	dir := t.TempDir()
-	at := layout.Systemd().With(nil, nil, map[string]string{"etcd": "kube-etcd"})
-	at.Origins = model.AllOf(model.FoundUnits)
-	at.Own.Kept, at.Own.Config, at.Own.Marker = dir+"/kept", dir+"/quorate", dir+"/quorate/cluster"
-	at.Kubernetes, at.PKI.Dir, at.UnitDir = dir+"/kubernetes", dir+"/kubernetes/cert", dir+"/units"
-	at.Etcd.Data, at.Etcd.Log, at.Kubelet.Kubeconfig = dir+"/etcd/data", dir+"/etcd/wal", dir+"/kubernetes/kubelet.kubeconfig"
-	const pem = "-----BEGIN RSA PRIVATE KEY-----\n"
-	for path, text := range map[string]string{"quorate/cluster": "prod\n", "kubernetes/cert/ca-key.pem": pem + "ca",
-		"kubernetes/cert/ca.pem": "ca", "kubernetes/cert/kubernetes-key.pem": pem + "leaf", "kubernetes/audit-policy.yaml": "kind: Policy",
-		"kubernetes/kube-scheduler.kubeconfig": "client-key-data: x\n", "units/kube-etcd.service": "[Service]\n",
-		"units/web.service": "[Service]\n", "units/kube-apiserver.service.d/limits.conf": "[Service]\n",
-		"etcd/data/member/snap/db": "x", "etcd/wal/0-0.wal": "x", "etcd/wal/notes": "x",
-		"bin/systemctl": "#!/bin/sh\n[ \"$1\" != is-active ]\n"} {
-		testenv.CreateFile(t, filepath.Join(dir, path), text, 0o700)
-	}
-	script := strings.Replace(cleanScript(at, model.FoundUnits), "PATH=", "PATH="+dir+"/bin:", 1)
-	run := func(args ...string) string {
-		cmd := exec.Command("sh", append([]string{"-s"}, args...)...)
-		cmd.Stdin = strings.NewReader(script)
-		return string(testenv.Run(t, cmd))
-	}
-	ca := fmt.Sprintf("%x", sha256.Sum256([]byte(pem+"ca")))
-	output := run("prod", "clean", ca, "data")
-	testenv.Contains(t, output, "kept "+dir+"/kept/", "destroyed 1 files with the cluster's keys", "destroyed etcd's data",
-		"left 2 files in "+dir+"/kept/", "with keys that still give access to the cluster")
-	if again := run("prod", "clean", ca, "data"); !strings.Contains(again, "has no marker file") {
-		t.Errorf("the second run: %s", again)
-	}
-	var left []string
-	_ = filepath.Walk(dir, func(path string, info os.FileInfo, err error) error {
-		if path = strings.TrimPrefix(path, dir+"/"); err == nil && !info.IsDir() && !strings.HasPrefix(path, "kept/") {
-			left = append(left, path)
-		}
-		return err
-	})
-	want := []string{"bin/systemctl", "etcd/wal/notes", "kubernetes/audit-policy.yaml", "kubernetes/cert/ca.pem", "units/web.service"}
-	if !slices.Equal(left, want) {
-		t.Errorf("left are %q, not %q", left, want)
 	}
 }

@@ -1,4 +1,4 @@
-package step
+package editunit
 
 import (
 	"context"
@@ -44,7 +44,7 @@ func TestClonedEtcdEnvironment(t *testing.T) {
 		if c.onHost != "" {
 			has[env] = []byte(c.onHost)
 		}
-		files, err := unitAlike(t.Context(), e, r, model.Etcd, sibling.PairFrom(e, "cp1"), u, has)
+		files, err := cloneUnit(t.Context(), e, r, model.Etcd, sibling.PairFrom(e, "cp1"), u, has)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}

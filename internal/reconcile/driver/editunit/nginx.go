@@ -1,4 +1,4 @@
-package step
+package editunit
 
 import (
 	"cmp"
@@ -8,8 +8,23 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/remote"
 )
+
+// updateNginx updates the API servers in an adopted nginx, and reloads it.
+func updateNginx(ctx context.Context, e remote.Env, r change.Request) error {
+	config := e.Goal.Layout.Nginx.Config
+	old, err := e.Host.ReadFile(ctx, config)
+	if err != nil {
+		return err
+	}
+	text, err := change.WithAPIServers(e, r, string(old))
+	if err != nil {
+		return host.Errorf(e.Host.Name(), "%s: %w; change its servers manually and reload it, then apply again", config, err)
+	}
+	return reloadWith(ctx, e, text)
+}
 
 // reloadWith validates and installs a new configuration for the host's nginx. The same script reloads it, so that a lost connection
 // cannot separate the two.
