@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/driver/editpod"
 	"quorate.dev/quorate/internal/reconcile/driver/editproxy"
 	"quorate.dev/quorate/internal/reconcile/driver/editunit"
+	"quorate.dev/quorate/internal/reconcile/driver/kubeadmpod"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
@@ -19,7 +20,7 @@ var drivers = [goal.NumMethods]change.Func{
 	goal.EditProxy:  editproxy.Apply,
 	goal.EditUnit:   editunit.Apply,
 	goal.EditPod:    editpod.Apply,
-	goal.KubeadmPod: kubeadmPods,
+	goal.KubeadmPod: kubeadmpod.Apply,
 	goal.RenderUnit: renderUnits,
 }
 
