@@ -1,13 +1,10 @@
 package step
 
 import (
-	"context"
 	"fmt"
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/reconcile/driver/change"
-	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -25,35 +22,6 @@ var frontDoor = traits{
 			h.EtcdBackends = want.EtcdBackends
 		}
 	},
-}
-
-// giveSockets changes the owner of the sockets of a unit's main process and its children.
-const giveSockets = `p=$(systemctl show -p MainPID --value "$1")
-[ "${p:-0}" != 0 ] && [ "$(stat -c %U "/proc/$p")" != "$2" ] || exit 0
-for p in "$p" $(cat "/proc/$p/task/$p/children" 2>/dev/null); do
-	for f in "/proc/$p/fd/"*; do
-		case $(readlink "$f") in socket:*) chown "$2" "$f" 2>/dev/null || true ;; esac
-	done
-done`
-
-// shareAddresses lets a load balancer bind the same addresses as one of another kind that root started, such as HAProxy. Linux allows
-// that only if the sockets have the same owner, which chown can change.
-func shareAddresses(ctx context.Context, e remote.Env, r change.Request) error {
-	at, have := e.Goal.Layout, e.Have.At(e.ID())
-	for _, v := range r.Set {
-		if !slices.Contains(model.LocalLBs, v) {
-			continue
-		}
-		for _, old := range model.Balancers {
-			if old == v || !have.Runs(old) {
-				continue
-			}
-			if _, err := remote.Sh(ctx, e, "share the load balancer's ports", giveSockets, at.Service(old), at.User(v)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // nginxLacksOthers reports whether a host's nginx lists only the host's own API server, and is about to get another one that responds.

@@ -1,14 +1,9 @@
 package step
 
 import (
-	"context"
 	"errors"
-	"slices"
 
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/reconcile/driver/change"
-	"quorate.dev/quorate/internal/reconcile/remote"
-	"quorate.dev/quorate/internal/render/component"
 )
 
 var podNetwork = traits{group: foundation, uncertified: true, reloads: true, ready: Run.podNetworkReady}
@@ -23,16 +18,6 @@ func (Run) podNetworkReady(c model.Cluster, h model.Host) error {
 		return errNotPruned
 	}
 	return nil
-}
-
-// dropTunnel deletes the VXLAN link of a host that moves, because the link keeps its local address. The pod network then creates a new one.
-func dropTunnel(ctx context.Context, e remote.Env, r change.Request) (err error) {
-	const v = model.PodNetwork
-	have := e.Have.At(e.ID())
-	if have.Move.Active() && slices.Contains(r.Set, v) && !model.Same(have.Components[v].Running, r.Want.Components[v].Running) {
-		_, err = remote.Sh(ctx, e, "delete "+component.TunnelLink, `ip link delete "$1" 2>/dev/null || true`, component.TunnelLink)
-	}
-	return err
 }
 
 var errNotPruned = errors.New("the lost hosts have not been removed from the cluster yet")

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/driver"
 	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
@@ -37,18 +38,13 @@ func (s Run) Do(ctx context.Context, e remote.Env) error {
 		return err
 	}
 	defer s.drainMember(ctx, e)()
-	return applyRequest(ctx, e, s.request(e.Have.At(s.ID)))
+	return driver.Apply(ctx, e, s.request(e.Have.At(s.ID)))
 }
 
 // request tells the drivers what the step has planned.
 func (s Run) request(have *model.Host) change.Request {
 	restarts := lists.Where(s.Set, func(v model.Component) bool { return turns(have, s.Want, v) })
 	return change.Request{Want: s.Want, Set: s.Set, Conflicts: halted(have, s.Want, s.Set), Restarts: restarts, Pods: s.anew}
-}
-
-// renderUnits writes the files of units. It then starts, restarts or reloads each as needed, without waiting for it.
-func renderUnits(ctx context.Context, e remote.Env, r change.Request) error {
-	return change.InOrder(ctx, e, r, change.InstallFiles, change.SetOverridesAside, shareAddresses, dropTunnel, change.RestartWithPods, change.Start)
 }
 
 // Diagnose collects the host's diagnostics for services that do not come up.

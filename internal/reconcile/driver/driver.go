@@ -1,4 +1,4 @@
-package step
+package driver
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/driver/editproxy"
 	"quorate.dev/quorate/internal/reconcile/driver/editunit"
 	"quorate.dev/quorate/internal/reconcile/driver/kubeadmpod"
+	"quorate.dev/quorate/internal/reconcile/driver/unit"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
@@ -21,11 +22,11 @@ var drivers = [goal.NumMethods]change.Func{
 	goal.EditUnit:   editunit.Apply,
 	goal.EditPod:    editpod.Apply,
 	goal.KubeadmPod: kubeadmpod.Apply,
-	goal.RenderUnit: renderUnits,
+	goal.RenderUnit: unit.Apply,
 }
 
-// applyRequest hands each component to the driver that the goal has chosen for it. It changes nothing if one has no driver.
-func applyRequest(ctx context.Context, e remote.Env, r change.Request) error {
+// Apply hands each component to the driver that the goal has chosen for it. It changes nothing if one has no driver.
+func Apply(ctx context.Context, e remote.Env, r change.Request) error {
 	h, err := e.Desired(e.ID())
 	if err != nil {
 		return err
