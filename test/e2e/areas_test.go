@@ -2,12 +2,15 @@
 
 package e2e
 
+const drivers = "internal/reconcile/driver/"
+
 // The areas by which make test-changed selects scenarios. A file in none of them selects the quick tier.
 var (
-	adoption    = area{"internal/ops/adopt/", "internal/node/edit/", "test/foreign/"}
-	handWritten = area{"internal/ops/adopt/units/", "internal/render/clone/", "internal/node/edit/", "test/foreign/binary"}
-	installers  = area{"internal/ops/adopt/", "internal/render/clone/", "internal/reconcile/goal/", "test/foreign/"}
-	staticPods  = area{"internal/render/kubeadm/"}
+	adoption    = area{"internal/ops/adopt/", "internal/node/edit/", drivers + "editpod/", "test/foreign/"}
+	handWritten = area{"internal/ops/adopt/units/", "internal/render/clone/", "internal/node/edit/", drivers + "editunit/",
+"test/foreign/binary"}
+	installers  = area{"internal/ops/adopt/", "internal/render/clone/", "internal/reconcile/goal/", drivers + "edit", "test/foreign/"}
+	staticPods  = area{"internal/render/kubeadm/", drivers + "kubeadmpod/"}
 	balancing   = area{"internal/lb/", "cmd/quorate-lb/"}
 	upgrading   = area{"internal/config/release/", "internal/check/upgrade/"}
 	recovering  = area{"internal/ops/recovery/", "internal/client/etcd/"}
@@ -20,7 +23,7 @@ var (
 	diagnosis   = area{"internal/check/doctor/", "internal/check/podnetwork/", "internal/check/support/"}
 	hostChecks  = area{"internal/check/preflight/"}
 	artifacts   = area{"internal/artifact/"}
-	cniPlugins  = area{"internal/render/addon/plugin", "internal/artifact/plugin", "internal/reconcile/step/clean"}
+	cniPlugins  = area{"internal/render/addon/plugin", "internal/artifact/plugin", "internal/reconcile/step/nodes/clean"}
 	sshClient   = area{"internal/node/host/"}
 	labs        = area{"internal/lab/"}
 	packaging   = area{"hack/release/"}

@@ -6,7 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/reconcile/observe"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/certs"
 )
 
 // oldCANotice is how long before and after the old expiry date of an extended CA its pods are checked. Those that still work after that
@@ -22,7 +22,7 @@ func (s *Seen) readOldCAPods(ctx context.Context, api *kubeapi.Client) error {
 		return nil
 	}
 	pods, err := api.CAReaders(ctx, s.Shared.CA)
-	s.oldCAPods = step.OldPods(pods, s.Have)
+	s.oldCAPods = certs.OldPods(pods, s.Have)
 	return err
 }
 
@@ -33,5 +33,5 @@ func (s *Seen) podsWithOldCA(found say) {
 	end, _ := s.Shared.CA.ExpiryBeforeExtension()
 	found("", "re-create them, or have them evicted with quorate rotate ca --extend --restart-pods",
 		"these pods are older than the extension of the Kubernetes CA, and may trust only its old certificate, which %s: %s",
-		observe.Expiry{NotAfter: end}.When(s.now), step.PodNames(s.oldCAPods, 10))
+		observe.Expiry{NotAfter: end}.When(s.now), certs.PodNames(s.oldCAPods, 10))
 }

@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/addons"
 	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/finding"
@@ -52,7 +52,7 @@ func (of Cluster) Before(ctx context.Context, p *plan.Plan, ignored []string, me
 		return r, warnings
 	}
 	if of.Seen.API.Err == nil && slices.ContainsFunc(p.Stages, func(st plan.Stage) bool {
-		return slices.ContainsFunc(st.Steps, func(s plan.Step) bool { return step.WaitsForPods(s.About()) })
+		return slices.ContainsFunc(st.Steps, func(s plan.Step) bool { return addons.WaitsForPods(s.About()) })
 	}) {
 		r = of.Run(ctx, false)
 	}

@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/addons"
 	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -197,7 +197,7 @@ func (c *Change) Explain(ctx context.Context, err error) error {
 	if err != nil && c.recovers() && strings.Contains(err.Error(), "database space exceeded") {
 		return fmt.Errorf("%w\netcd's database has reached its quota: run `quorate etcd defrag --compact`, then `quorate etcd alarm disarm`", err)
 	}
-	if f, failed := errors.AsType[engine.FailedError](err); failed && step.WaitsForPods(f.Step) || errors.As(err, new(PodNetworkError)) {
+	if f, failed := errors.AsType[engine.FailedError](err); failed && addons.WaitsForPods(f.Step) || errors.As(err, new(PodNetworkError)) {
 		for _, l := range c.op.Preflight(c.Seen).Run(ctx, false).AffectingPods() {
 			err = fmt.Errorf("%w\npossible cause: %s", err, l.Summary())
 		}

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/run"
 )
 
 // overridden refuses steps that write a unit whose command is overridden by a drop-in, because they would appear to succeed but have no
@@ -17,7 +17,7 @@ import (
 func overridden(ob *observe.Observation, p plan.Plan) (refused []plan.Refused) {
 	for _, st := range p.Stages {
 		for _, s := range st.Steps {
-			run, is := s.(step.Run)
+			run, is := s.(run.Step)
 			if !is {
 				continue
 			}

@@ -10,12 +10,12 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/run"
 )
 
 func TestDropInThatReplacesTheCommand(t *testing.T) {
 	unit := &service.Service{Name: "kube-scheduler", Unit: "[Service]\nExecStart=/bin/kube-scheduler --v=4\n"}
-	run := step.Run{Set: []model.Component{model.Scheduler}}
+	run := run.Step{Set: []model.Component{model.Scheduler}}
 	run.ID = "cp1"
 	for name, c := range map[string]struct {
 		dropIn, crashing, current, blocked bool

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -21,7 +22,7 @@ type CARequest struct {
 	CAs      []model.Key // none means those that are being rotated, or else all
 	Now      bool        // go through all remaining phases, even if old kubeconfigs are in use
 	Rollback bool
-	// RestartPods and SkipPods are as in step.CARotation.
+	// RestartPods and SkipPods are as in certs.CARotation.
 	RestartPods, SkipPods bool
 }
 
@@ -48,8 +49,8 @@ func PlanCAs(ctx context.Context, op apply.Operation, r CARequest) (*apply.Chang
 }
 
 // rotation returns where this run stops, or the reason for refusing. pending means that apply would change something.
-func (r CARequest) rotation(c model.Cluster, pending bool) (run step.CARotation, refusal string) {
-	run = step.CARotation{Back: r.Rollback, RestartPods: r.RestartPods, SkipPods: r.SkipPods}
+func (r CARequest) rotation(c model.Cluster, pending bool) (run certs.CARotation, refusal string) {
+	run = certs.CARotation{Back: r.Rollback, RestartPods: r.RestartPods, SkipPods: r.SkipPods}
 	begun := lists.Where(model.CAKeys, func(k model.Key) bool { return c.Generations[k].Phase() != model.OneKey })
 	keys := r.CAs
 	if len(keys) == 0 {
@@ -94,12 +95,12 @@ func unfinished(c model.Cluster) bool {
 }
 
 // advancing returns the CAs that a run changes.
-func advancing(ob *observe.Observation, run step.CARotation) []model.Key {
+func advancing(ob *observe.Observation, run certs.CARotation) []model.Key {
 	return lists.Where(model.CAKeys, func(k model.Key) bool { return run.Until[k] > ob.Have.Generations[k] })
 }
 
 // checkCAs looks for what no plan shows. It returns notes for the operator, or a RefusedError.
-func checkCAs(ctx context.Context, op apply.Operation, ob *observe.Observation, r CARequest, run step.CARotation) ([]string, error) {
+func checkCAs(ctx context.Context, op apply.Operation, ob *observe.Observation, r CARequest, run certs.CARotation) ([]string, error) {
 	keys := advancing(ob, run)
 	if len(keys) == 0 {
 		return nil, nil
@@ -147,7 +148,7 @@ func checkHosts(ctx context.Context, hosts map[model.HostID]host.Host, ob *obser
 	})
 	for _, k := range keys {
 		if same := sameCAs(ob.Goal.Layout.PKI, k); len(same) > 1 && same[0] == k {
-			notes = append(notes, "one CA serves as the "+step.CANames(same)+", and so will its replacement")
+			notes = append(notes, "one CA serves as the "+certs.CANames(same)+", and so will its replacement")
 		}
 	}
 	return notes, err
@@ -172,34 +173,35 @@ func podsNote(ctx context.Context, api *kubeapi.Client, ob *observe.Observation,
 		}
 	}
 	const most = 200
-	old := step.OldPods(pods, ob.Have)
+	old := certs.OldPods(pods, ob.Have)
 	stay := lists.Where(old, func(p kubeapi.CAReader) bool { return p.Owner == "" || !r.RestartPods })
 	switch {
 	case len(old) == 0:
 		return nil, nil
 	case !switches:
 		return []string{"these pods must restart between this phase and the next, because most clients read the CA only at startup: " +
-			step.PodNames(old, most)}, nil
+			certs.PodNames(old, most)}, nil
 	case len(stay) > 0 && !r.SkipPods && r.RestartPods:
 		return nil, RefusedError("these pods may not trust the new CA, and are not evicted because they have no controller or belong to a " +
-			"Job: " + step.PodNames(stay, most) + "\nre-create them or let them finish, or add --skip-pods to switch anyway")
+			"Job: " + certs.PodNames(stay, most) + "\nre-create them or let them finish, or add --skip-pods to switch anyway")
 	case len(stay) > 0 && !r.SkipPods:
 		return nil, RefusedError("these pods may not trust the new CA, because most clients read it only at startup: " +
-			step.PodNames(stay, most) + "\npass --restart-pods to have them evicted, or --skip-pods to switch anyway; or re-create them " +
+			certs.PodNames(stay, most) + "\npass --restart-pods to have them evicted, or --skip-pods to switch anyway; or re-create them " +
 			"yourself once both CAs are trusted")
 	}
 	var notes []string
 	if evicted := lists.Without(old, stay); len(evicted) > 0 {
-		notes = append(notes, "these pods are evicted, one of each workload at a time: "+step.PodNames(evicted, most))
+		notes = append(notes, "these pods are evicted, one of each workload at a time: "+certs.PodNames(evicted, most))
 	}
 	if len(stay) > 0 {
-		notes = append(notes, "these pods are not restarted, and lose API access if they read the CA only at startup: "+step.PodNames(stay, most))
+		notes = append(notes, "these pods are not restarted, and lose API access if they read the CA only at startup: "+certs.PodNames(stay,
+			most))
 	}
 	return notes, nil
 }
 
 // nextNotes tells the operator what to do after this run.
-func nextNotes(ob *observe.Observation, run step.CARotation) (notes []string) {
+func nextNotes(ob *observe.Observation, run certs.CARotation) (notes []string) {
 	keys := advancing(ob, run)
 	if len(keys) == 0 {
 		return []string{"this only finishes the phase that was begun; to go on from there, run the command again afterwards"}

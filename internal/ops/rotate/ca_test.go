@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -111,7 +112,7 @@ func killedAfterEachStep(t *testing.T, c, want model.Cluster, r CARequest, l loa
 			len(resumed.Blocked) > 0 || resumed.Risk() == plan.Outage {
 			t.Fatalf("killed in %s:\n%s", s.About().Key(), resumed.Text())
 		}
-		_, advances := s.(step.RotateCAs)
+		_, advances := s.(certs.RotateCAs)
 		if advances && plan.Make(steptest.Observed(c, "cp3"), want, rules).Last().Generations != c.Generations {
 			t.Fatalf("%s runs without cp3", s.About().Key())
 		}
@@ -170,7 +171,7 @@ func TestKubeVIPRestartsInEachPhase(t *testing.T) {
 		}
 		if c.restarts > 0 {
 			have.Edit("cp2", func(h *model.Host) { h.KubeVIP.Stale = true })
-			testenv.Contains(t, fmt.Sprint(step.CAsSettled(have, want)), "kube-vip on cp2")
+			testenv.Contains(t, fmt.Sprint(certs.CAsSettled(have, want)), "kube-vip on cp2")
 		}
 	}
 }
@@ -193,7 +194,7 @@ func TestWorkerMissesCARotation(t *testing.T) {
 		t.Fatal(p.Text())
 	}
 	back := plan.Make(steptest.Back(have, p.Last(), "w2"), want, step.Rules())
-	if err := step.CAsSettled(back.Last(), want); err != nil || !strings.Contains(back.Text(), "update the CA files") {
+	if err := certs.CAsSettled(back.Last(), want); err != nil || !strings.Contains(back.Text(), "update the CA files") {
 		t.Errorf("%v:\n%s", err, back.Text())
 	}
 	seen.Edit("w2", func(h *model.Host) { h.Node.Ready = model.Is(true) })
@@ -205,7 +206,7 @@ func TestWorkerMissesCARotation(t *testing.T) {
 func TestNoCARotationDuringRecovery(t *testing.T) {
 	have, want := simulated(t, "systemd")
 	have.Edit("cp1", func(h *model.Host) { h.Etcd.Recovery.Chosen.ID = "1" })
-	if err := step.CAsSettled(have, want); err == nil || !strings.Contains(err.Error(), "recovery") {
+	if err := certs.CAsSettled(have, want); err == nil || !strings.Contains(err.Error(), "recovery") {
 		t.Error(err)
 	}
 }

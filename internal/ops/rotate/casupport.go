@@ -16,7 +16,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -43,12 +43,12 @@ func unsupported(ob *observe.Observation, keys []model.Key) string {
 		}
 		if err := cannotBegin(ob, k); err != nil {
 			same := sameCAs(ob.Goal.Layout.PKI, k)
-			whys, possible = append(whys, fmt.Sprintf("the %s cannot be rotated: %v", step.CANames(same), err)), lists.Without(possible, same)
+			whys, possible = append(whys, fmt.Sprintf("the %s cannot be rotated: %v", certs.CANames(same), err)), lists.Without(possible, same)
 		}
 	}
 	if len(whys) > 0 && len(possible) > 0 {
 		names := lists.Map(possible, pki.CAOf)
-		whys = append(whys, fmt.Sprintf("to rotate only the %s, run: quorate rotate ca %s", step.CANames(possible), model.Join(names, " ")))
+		whys = append(whys, fmt.Sprintf("to rotate only the %s, run: quorate rotate ca %s", certs.CANames(possible), model.Join(names, " ")))
 	}
 	return strings.Join(whys, "\n")
 }

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -56,8 +57,8 @@ func PlanExtension(ctx context.Context, op apply.Operation, r CARequest) (*apply
 }
 
 // extension selects the CAs to extend: those that are named or else all that can be, and any that has expired.
-func extension(ob *observe.Observation, named []model.Key, now time.Time) (x step.CAExtension, notes []string, _ error) {
-	x = step.CAExtension{From: ob.Have.Generations, Until: now.AddDate(0, 0, cmp.Or(ob.Goal.File.Spec.PKI.CADays, pki.DefaultCADays))}
+func extension(ob *observe.Observation, named []model.Key, now time.Time) (x certs.CAExtension, notes []string, _ error) {
+	x = certs.CAExtension{From: ob.Have.Generations, Until: now.AddDate(0, 0, cmp.Or(ob.Goal.File.Spec.PKI.CADays, pki.DefaultCADays))}
 	var impossible []string
 	for _, k := range model.CAKeys {
 		end, err := pki.CAExpiry(ob.Shared.Of(k).Cert)
@@ -105,7 +106,8 @@ func cannotExtend(ob *observe.Observation, key model.Key, expired bool, until ti
 }
 
 // checkExtension looks for what no plan shows. It returns notes about who keeps the old certificates, or a RefusedError.
-func checkExtension(ctx context.Context, op apply.Operation, ob *observe.Observation, x step.CAExtension, now time.Time) ([]string, error) {
+func checkExtension(ctx context.Context, op apply.Operation, ob *observe.Observation, x certs.CAExtension,
+	now time.Time) ([]string, error) {
 	if len(x.CAs) == 0 {
 		return nil, nil
 	}

@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -38,7 +39,7 @@ func extendable(t *testing.T, test func(t *testing.T, have, want model.Cluster))
 
 // extendKilled runs an extension one step at a time, and checks that a run which is killed in the middle of each can be finished. After
 // the first step, apply is enough.
-func extendKilled(t *testing.T, c, want model.Cluster, x step.CAExtension, before func(plan.Stage, model.Cluster)) model.Cluster {
+func extendKilled(t *testing.T, c, want model.Cluster, x certs.CAExtension, before func(plan.Stage, model.Cluster)) model.Cluster {
 	t.Helper()
 	rules := append(step.Rules(), x.Rule)
 	for range 300 {
@@ -65,14 +66,14 @@ func extendKilled(t *testing.T, c, want model.Cluster, x step.CAExtension, befor
 
 func extended(t *testing.T, c, want model.Cluster) {
 	t.Helper()
-	if err := step.CAsSettled(c, want); err != nil || !slices.Equal(c.Generations[model.KubernetesCA:], []model.Generation{3, 3, 3}) {
+	if err := certs.CAsSettled(c, want); err != nil || !slices.Equal(c.Generations[model.KubernetesCA:], []model.Generation{3, 3, 3}) {
 		t.Errorf("it ends at %v: %v", c.Generations, err)
 	}
 }
 
 func TestExtensionOnPaper(t *testing.T) {
 	extendable(t, func(t *testing.T, have, want model.Cluster) {
-		extended(t, extendKilled(t, have, want, step.CAExtension{CAs: model.CAKeys}, func(st plan.Stage, _ model.Cluster) {
+		extended(t, extendKilled(t, have, want, certs.CAExtension{CAs: model.CAKeys}, func(st plan.Stage, _ model.Cluster) {
 			if st.Risk == plan.Outage {
 				t.Fatalf("%s: %s", st.Steps[0].About().Key(), st.Reasons)
 			}
@@ -83,7 +84,7 @@ func TestExtensionOnPaper(t *testing.T) {
 func TestHostsMissAnExtension(t *testing.T) {
 	extendable(t, func(t *testing.T, have, want model.Cluster) {
 		for _, off := range []model.HostID{"w2", "cp1"} {
-			p := plan.Make(steptest.Observed(have, off), want, append(step.Rules(), step.CAExtension{CAs: model.CAKeys}.Rule))
+			p := plan.Make(steptest.Observed(have, off), want, append(step.Rules(), certs.CAExtension{CAs: model.CAKeys}.Rule))
 			if len(p.Blocked) > 0 {
 				t.Fatal(p.Text())
 			}
@@ -111,7 +112,7 @@ func TestExtensionOfExpiredCAs(t *testing.T) {
 			if p := plan.Make(have, want, step.Rules()); len(p.Stages) > 0 || len(p.Blocked) == 0 {
 				t.Fatalf("apply is not blocked:\n%s", p.Text())
 			}
-			extended(t, extendKilled(t, have, want, step.CAExtension{CAs: model.CAKeys, EtcdExpired: true}, func(st plan.Stage, c model.Cluster) {
+			extended(t, extendKilled(t, have, want, certs.CAExtension{CAs: model.CAKeys, EtcdExpired: true}, func(st plan.Stage, c model.Cluster) {
 				first := st.Steps[0].About()
 				if c.ExpiredCA.Essential && (!first.ExtendsCA || len(st.Steps) > 1) {
 					t.Fatalf("%s runs before the extension", first.Key())

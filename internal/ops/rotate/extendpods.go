@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/remote"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/util/wait"
 )
 
@@ -47,7 +47,7 @@ func (o oldTrust) planNotes(ctx context.Context, ob *observe.Observation, extend
 			if len(pods) == 0 {
 				return nil
 			}
-			which = step.PodNames(pods, mostPods)
+			which = certs.PodNames(pods, mostPods)
 		}
 	}
 	return []string{"at the end, these pods are evicted, one of each workload at a time: " + which}
@@ -74,16 +74,16 @@ func (o oldTrust) finish(ctx context.Context) error {
 	env := o.engine.Env(ob)
 	pods, err := published(ctx, env)
 	if err == nil && o.restart {
-		if err = step.RestartOldPods(ctx, env); err == nil {
+		if err = certs.RestartOldPods(ctx, env); err == nil {
 			pods, err = published(ctx, env)
 		}
 	}
 	if err != nil {
 		return fmt.Errorf("the %s is extended, but pods may still have its old certificate; run the command again: %w", model.KubernetesCA, err)
 	}
-	if old := step.OldPods(pods, ob.Have); len(old) > 0 {
+	if old := certs.OldPods(pods, ob.Have); len(old) > 0 {
 		env.Say("these pods are older than the extension; those that read the CA only at startup %s: %s", podsUntil(end, time.Now()),
-			step.PodNames(old, mostPods))
+			certs.PodNames(old, mostPods))
 	}
 	return nil
 }

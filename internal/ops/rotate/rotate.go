@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -45,9 +46,9 @@ func Plan(ctx context.Context, op apply.Operation, key model.Key, atOnce bool) (
 	if refusal != "" {
 		return nil, RefusedError(refusal)
 	}
-	rule := step.Rotation(key, until)
+	rule := certs.Rotation(key, until)
 	if key == model.EncryptionKey && ob.Shared.StartsEncrypting() {
-		rule = step.Encryption(until)
+		rule = certs.Encryption(until)
 	}
 	p = op.Engine.PlanWith(ob, rule)
 	p.Notes = append(p.Notes, lists.Without(append(encryptionNotes(ob, key), note), []string{""})...)
@@ -114,7 +115,7 @@ func obstacle(ctx context.Context, op apply.Operation, ob *observe.Observation, 
 			return why, err
 		}
 	}
-	if _, err := step.NextKey(*ob.Shared, key, ob.Goal.File.Spec.Encryption.Provider); err != nil {
+	if _, err := certs.NextKey(*ob.Shared, key, ob.Goal.File.Spec.Encryption.Provider); err != nil {
 		return fmt.Sprintf("the %s cannot be rotated: %v", key, err), nil
 	}
 	if why, err := unmanagedServer(ctx, api, ob); why != "" || err != nil {

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
@@ -19,23 +20,23 @@ import (
 func TestRotationOnPaper(t *testing.T) {
 	const cps, workers = "cp1 cp2 cp3", "w1"
 	t.Run("own", func(t *testing.T) {
-		rotatesOnPaper(t, steptest.Made(cps, workers), steptest.Want(cps, workers), step.Rotation)
+		rotatesOnPaper(t, steptest.Made(cps, workers), steptest.Want(cps, workers), certs.Rotation)
 	})
 	t.Run("units", func(t *testing.T) {
 		c, want := steptest.Handmade(steptest.Made(cps, workers), steptest.Want(cps, workers))
-		rotatesOnPaper(t, c, want, step.Rotation)
+		rotatesOnPaper(t, c, want, certs.Rotation)
 	})
 	t.Run("kubeadm, without encryption", func(t *testing.T) {
 		ways := steptest.KubeadmOutside
 		c, want := steptest.Adopted(steptest.MadeBy(ways, cps, workers), steptest.WantBy(ways, cps, workers))
 		rule := func(key model.Key, until model.Generation) plan.Rule {
 			if key == model.EncryptionKey {
-				return step.Encryption(until)
+				return certs.Encryption(until)
 			}
-			return step.Rotation(key, until)
+			return certs.Rotation(key, until)
 		}
 		rotatesOnPaper(t, c, want, rule)
-		text := plan.Make(c, want, append(step.Rules(), step.Encryption(3))).Text()
+		text := plan.Make(c, want, append(step.Rules(), certs.Encryption(3))).Text()
 		if at := strings.Index(text, "apply kubeadm"); at < 0 || at > strings.Index(text, "encrypt new Secrets") {
 			t.Errorf("kubeadm's configuration does not get the flag before Secrets need it:\n%s", text)
 		}
@@ -82,7 +83,7 @@ func TestOldTokensGetADay(t *testing.T) {
 
 func TestNoNewKeyWhileAReaderRestarts(t *testing.T) {
 	have, want := simulated(t, "adopted")
-	rules := append(step.Rules(), step.Rotation(model.ServiceAccountKey, 2))
+	rules := append(step.Rules(), certs.Rotation(model.ServiceAccountKey, 2))
 	restarts := 0
 	for _, stage := range plan.Make(have, want, rules).Stages {
 		for _, s := range stage.Steps {

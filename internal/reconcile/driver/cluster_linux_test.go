@@ -26,6 +26,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/remote/remotetest"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -74,7 +75,7 @@ func (c change) setUp(t *testing.T, log *recording) *cluster {
 func (w *cluster) step(first model.Component) step.Action {
 	for _, rule := range step.Rules() {
 		for _, s := range rule(w.env.Have, w.env.Goal.Want) {
-			if run, is := s.(step.Run); is && run.ID == w.id && run.Set[0] == first {
+			if run, is := s.(run.Step); is && run.ID == w.id && run.Set[0] == first {
 				return run
 			}
 		}

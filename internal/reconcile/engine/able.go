@@ -8,7 +8,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/membership"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -30,7 +30,7 @@ func (e *Engine) unable(ctx context.Context, ob *observe.Observation, p plan.Pla
 		return ob.Have.Hosts[id].Up() && ob.Have.Hosts[id].Etcd.Member.Is(model.Voter) && e.observer.Hosts[id] != nil
 	})
 	errs := make([]error, len(voters))
-	host.Each(voters, func(i int, id model.HostID) { errs[i] = step.CanSave(ctx, e.observer.Hosts[id], ob.Goal.Layout) })
+	host.Each(voters, func(i int, id model.HostID) { errs[i] = membership.CanSave(ctx, e.observer.Hosts[id], ob.Goal.Layout) })
 	var out []plan.Refused
 	for i, id := range voters {
 		if errs[i] != nil {

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/membership"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
@@ -25,7 +25,7 @@ func TestSnapshotIsTriedFirst(t *testing.T) {
 	if got := e.unable(t.Context(), ob, plan.Plan{}); len(got) > 0 {
 		t.Errorf("nobody leaves: %v", got)
 	}
-	got := e.unable(t.Context(), ob, plan.Plan{Stages: []plan.Stage{{Steps: []plan.Step{step.RemoveMember{}}}}})
+	got := e.unable(t.Context(), ob, plan.Plan{Stages: []plan.Stage{{Steps: []plan.Step{membership.RemoveMember{}}}}})
 	if len(got) != 1 || !strings.Contains(got[0].Err.Error(), "etcdctl is missing") {
 		t.Errorf("a member leaves: %v", got)
 	}

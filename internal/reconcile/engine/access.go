@@ -10,7 +10,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/certs"
 )
 
 // API returns a client for an API server that responds.
@@ -70,9 +70,9 @@ func JoinsByHand(ob *observe.Observation) error {
 }
 
 // UploadCerts has kubeadm upload the cluster's shared keys, and returns the host on which it ran.
-func (e *Engine) UploadCerts(ctx context.Context, ob *observe.Observation) (up step.Uploaded, on model.HostID, err error) {
+func (e *Engine) UploadCerts(ctx context.Context, ob *observe.Observation) (up certs.Uploaded, on model.HostID, err error) {
 	if on, err = serving(ob); err == nil {
-		up, err = step.UploadCerts(ctx, e.env(ob, on))
+		up, err = certs.UploadCerts(ctx, e.env(ob, on))
 	}
 	return up, on, err
 }

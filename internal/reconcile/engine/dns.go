@@ -7,7 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/addons"
 	"quorate.dev/quorate/internal/render/addon"
 )
 
@@ -22,7 +22,7 @@ const (
 func (e *Engine) DNSLasts(ctx context.Context, p plan.Plan) error {
 	for _, st := range p.Stages {
 		for _, s := range st.Steps {
-			if a, is := s.(step.Addon); is && a.Name == addon.AddonCoreDNS {
+			if a, is := s.(addons.Addon); is && a.Name == addon.AddonCoreDNS {
 				return e.watchDNS(ctx, a.About())
 			}
 		}
@@ -50,7 +50,7 @@ func (e *Engine) watchDNS(ctx context.Context, about plan.About) error {
 // dnsEnded returns an error if the CoreDNS that the step applied has crashed several times since, so that waiting is pointless.
 func (r *running) dnsEnded(ob *observe.Observation) error {
 	const often = 3
-	if a, is := r.step.(step.Addon); !is || a.Name != addon.AddonCoreDNS || ob.DNSCrashes() == "" || dnsExits(ob) < r.dnsExits+often {
+	if a, is := r.step.(addons.Addon); !is || a.Name != addon.AddonCoreDNS || ob.DNSCrashes() == "" || dnsExits(ob) < r.dnsExits+often {
 		return nil
 	}
 	return errors.New(ob.DNSCrashes())

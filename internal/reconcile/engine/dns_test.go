@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/addons"
 )
 
 // dnsFor reports a healthy CoreDNS for a number of observations.
@@ -25,7 +25,7 @@ func (d *dnsFor) QueryServers(context.Context) (*observe.Observation, error) {
 
 func TestDNSThatEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := step.Addon{Name: "coredns"}
+		s := addons.Addon{Name: "coredns"}
 		for looks, fails := range map[int]bool{2: true, dnsLooks: false} {
 			e := &Engine{eyes: &dnsFor{looks: looks}}
 			if err := e.DNSLasts(t.Context(), plan.Plan{Stages: []plan.Stage{{Steps: []plan.Step{s}}}}); errors.As(err, new(FailedError)) != fails {

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/remote"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/run"
 )
 
 type deed struct{ paper }
@@ -55,7 +55,7 @@ func TestStepSeenMidwayIsObservedAgain(t *testing.T) {
 }
 
 func TestEnded(t *testing.T) {
-	r := &running{step: step.Run{Set: []model.Component{model.Etcd}}}
+	r := &running{step: run.Step{Set: []model.Component{model.Etcd}}}
 	facts := func(restarts int) inspect.Facts {
 		return inspect.Facts{Services: map[model.Component]service.State{model.Etcd: {CrashLooping: true, Restarts: restarts}}}
 	}

@@ -4,13 +4,14 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/addons"
+	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
 func TestMissing(t *testing.T) {
 	have := steptest.Made("cp1", "")
-	s := step.Addon{Name: "coredns", Digest: "new"}
+	s := addons.Addon{Name: "coredns", Digest: "new"}
 	s.ID = "cp1"
 	for want, is := range map[string]model.Known[model.Installed]{
 		"coredns is applied, but not all of its pods are ready":      model.Invalid("new"),
@@ -27,7 +28,7 @@ func TestMissing(t *testing.T) {
 
 func TestMissingService(t *testing.T) {
 	want := steptest.Made("cp1", "")
-	s := step.Run{Set: []model.Component{model.Scheduler}}
+	s := run.Step{Set: []model.Component{model.Scheduler}}
 	s.ID, s.Want = "cp1", want.At("cp1")
 	for said, is := range map[string]model.Known[string]{
 		"kube-scheduler is not running":                                              model.Is(""),

@@ -9,7 +9,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/membership"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -76,7 +76,7 @@ func (e *Engine) surveyHost(ctx context.Context, ob *observe.Observation, id mod
 	if err != nil || h.Etcd.Data.Is(false) && h.Components[model.Etcd].Disk.Is("") { // a new host has neither data nor the tools to read it
 		return etcd.DiskData{}, err
 	}
-	if err := step.EtcdTools(ctx, e.env(ob, id), h.Origin); err != nil {
+	if err := membership.EtcdTools(ctx, e.env(ob, id), h.Origin); err != nil {
 		return etcd.DiskData{}, err
 	}
 	return etcd.SurveyDisk(ctx, e.observer.Hosts[id], ob.Goal.Layout)

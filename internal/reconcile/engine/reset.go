@@ -16,8 +16,9 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/nodes"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/reconcile/step/setup"
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
@@ -103,9 +104,9 @@ func (e *Engine) sweep(ctx context.Context, ob *observe.Observation, id model.Ho
 		}
 	}
 	file := e.observer.File
-	swept, err := step.Sweep(ctx, h, goal.LayoutOf(file), file.Metadata.Name, file.OriginOf(string(id), ours))
+	swept, err := nodes.Sweep(ctx, h, goal.LayoutOf(file), file.Metadata.Name, file.OriginOf(string(id), ours))
 	if swept.Kept != "" {
-		e.tell(kept(id, step.SweptFiles, swept.Kept))
+		e.tell(kept(id, nodes.SweptFiles, swept.Kept))
 	}
 	for _, l := range swept.Left {
 		e.tell(Event{Kind: Note, Text: fmt.Sprintf("%s: left in place: %s", id, l)})
@@ -124,5 +125,5 @@ func (e *Engine) markFirst(ctx context.Context, ob *observe.Observation, id mode
 		return fmt.Errorf("it has no marker file and could not be confirmed as part of this cluster: %s; nothing was changed on it; "+
 			"if it does belong to the cluster, run `kubeadm reset` on it", why)
 	}
-	return step.MarkHost(ctx, e.env(ob, id), id)
+	return setup.MarkHost(ctx, e.env(ob, id), id)
 }

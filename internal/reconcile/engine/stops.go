@@ -12,7 +12,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/upgrade"
 )
 
 // Target is one leg of an upgrade: the control plane reaches its versions before the next leg starts. The
@@ -60,7 +60,7 @@ func (e *Engine) Targets(ctx context.Context, ob *observe.Observation) (stops []
 		if len(stops) == 0 {
 			first = ob
 		} else {
-			have = step.Behind(stops[len(stops)-1].Plan.Last(), ob.Goal.Want)
+			have = upgrade.Behind(stops[len(stops)-1].Plan.Last(), ob.Goal.Want)
 		}
 		s.Plan = plan.Make(have, ob.Goal.Want, e.rules)
 		s.Plan.Blocked = append(s.Plan.Blocked, e.unable(ctx, ob, s.Plan)...)

@@ -111,8 +111,9 @@ func TestWaitFollowsProgress(t *testing.T) {
 	}{
 		"transfer":    {transfer(func(s int64) int64 { return min(s, hour) }), time.Hour, true},
 		"starts over": {transfer(func(s int64) int64 { return s % 60 }), 45 * time.Second, true},
-		"loads":       {func(_ context.Context, s int64) remote.Evidence { return remote.Evidence{Loaded: min(s, hour) << 23} }, time.Hour, false},
-		"idle":        {func(_ context.Context, s int64) remote.Evidence { return remote.Evidence{Loaded: 1<<30 + s} }, 0, false},
+		"loads": {func(_ context.Context, s int64) remote.Evidence { return remote.Evidence{Loaded: min(s, hour) << 23} }, time.Hour,
+			false},
+		"idle": {func(_ context.Context, s int64) remote.Evidence { return remote.Evidence{Loaded: 1<<30 + s} }, 0, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := loading{stalling{do: func(context.Context) error { return nil }}, c.at}

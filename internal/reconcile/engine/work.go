@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/seconds"
 )
@@ -292,7 +293,7 @@ var errCrashLoop = errors.New("has exited")
 // ended returns an error if a service that the step started is crash looping. Exits from before the step do not count, since the step is
 // meant to fix them.
 func (r *running) ended(f inspect.Facts) error {
-	run, ok := r.step.(step.Run)
+	run, ok := r.step.(run.Step)
 	if !ok {
 		return nil
 	}

@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// FirstKubeletCertificate issues a client certificate for a kubelet that has none; the kubelet then rotates it. A bootstrap token would be valid
-// for any node name, and a kubelet that starts before its API server could not use it.
+// FirstKubeletCertificate issues a client certificate for a kubelet that has none; the kubelet then rotates it. A bootstrap token would be
+// valid for any node name, and a kubelet that starts before its API server could not use it.
 func FirstKubeletCertificate(ctx context.Context, e Env, h *goal.Host) ([]host.File, error) {
 	if e.Joined {
 		return nil, nil

@@ -47,8 +47,8 @@ done`
 //go:embed restartpod.sh
 var RestartPodScript string
 
-// RegisterNode restarts the host's kubelet so that it registers its node now. One that started before its API server retries only every 7 s,
-// and syncs its pods every 30 s; one whose Node was deleted never retries.
+// RegisterNode restarts the host's kubelet so that it registers its node now. One that started before its API server retries only every 7
+// s, and syncs its pods every 30 s; one whose Node was deleted never retries.
 func RegisterNode(ctx context.Context, e Env) error {
 	_, err := Sh(ctx, e, "restart the kubelet", `began=$(systemctl show -p ActiveEnterTimestampMonotonic --value "$1") # in µs
 read -r up rest </proc/uptime

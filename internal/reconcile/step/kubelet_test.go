@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
@@ -22,7 +23,7 @@ func TestKubeletWithoutANodeIsRestarted(t *testing.T) {
 		h.Node.Registered, h.Node.Ready, h.Node.Configured = model.Is(false), model.Is(false), model.Is(false)
 	})
 	p := plan.Make(have, steptest.Want("cp1", "w1"), step.Rules())
-	first := p.Stages[0].Steps[0].(step.Run)
+	first := p.Stages[0].Steps[0].(run.Step)
 	if first.About().Title != "restart kubelet" {
 		t.Errorf("plan:\n%s", p.Text())
 	}

@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
+	"quorate.dev/quorate/internal/reconcile/step/upgrade"
 )
 
 var upgradeScenes = []scene{
@@ -52,7 +53,7 @@ func upgrades(c *model.Cluster, w model.Cluster, from, to string) {
 			w.Edit(id, func(h *model.Host) { h.Spares, h.Binaries = to, is.Binaries })
 		}
 	}
-	*c = step.Behind(*c, w)
+	*c = upgrade.Behind(*c, w)
 }
 
 // versioned applies an event of an upgrade scene.
@@ -89,13 +90,13 @@ func versioned(c *model.Cluster, w model.Cluster, words []string) {
 				w.Edit(cp, func(h *model.Host) { h.Components[v].Version = words[2] })
 			}
 		}
-		*c = step.Behind(*c, w)
+		*c = upgrade.Behind(*c, w)
 	case "etcd": // the file's version, then each member's
 		for i, cp := range w.Critical() {
 			c.Edit(cp, func(h *model.Host) { h.Components[model.Etcd].Version = words[2+i] })
 			w.Edit(cp, func(h *model.Host) { h.Components[model.Etcd].Version = words[1] })
 		}
-		*c = step.Behind(*c, w)
+		*c = upgrade.Behind(*c, w)
 	case "skipping": // 1.36 follows, for which one kubelet is too old
 		edit(func(h *model.Host) { h.Components[model.Kubelet].Version = words[2] })
 		for _, node := range w.IDs() {

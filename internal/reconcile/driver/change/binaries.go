@@ -53,8 +53,8 @@ while [ $# -gt 0 ]; do
 done
 systemctl daemon-reload`
 
-// ReplaceBinary installs the desired version of an adopted component and its tools, at the path that its unit uses. The running process is not
-// affected.
+// ReplaceBinary installs the desired version of an adopted component and its tools, at the path that its unit uses. The running process is
+// not affected.
 func ReplaceBinary(ctx context.Context, e remote.Env, r Request, v model.Component) error {
 	desired := r.Want.Components[v].Version
 	staged := slices.ContainsFunc(e.Goal.Host(e.ID()).Spares, func(f artifact.File) bool { return f.Name == v.String() })

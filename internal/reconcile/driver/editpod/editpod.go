@@ -20,7 +20,8 @@ func Apply(ctx context.Context, e remote.Env, r change.Request) error {
 	if r.Set = lists.Without(r.Set, rereading); len(r.Set) == 0 {
 		return nil
 	}
-	return change.InOrder(ctx, e, r, change.InstallFiles, change.HoldKubelet, change.HastenKubelet, editManifests, change.SetOverridesAside, restartGated, change.Start)
+	return change.InOrder(ctx, e, r, change.InstallFiles, change.HoldKubelet, change.HastenKubelet, editManifests, change.SetOverridesAside,
+		restartGated, change.Start)
 }
 
 func editManifests(ctx context.Context, e remote.Env, r change.Request) error {
@@ -42,7 +43,7 @@ func editManifests(ctx context.Context, e remote.Env, r change.Request) error {
 
 // restartGated keeps new connections away from an API server that restarts because its etcd member has new keys.
 func restartGated(ctx context.Context, e remote.Env, r change.Request) error {
-	if len(r.Pods) == 0 || r.Set[0] != model.Etcd || e.Have.At(e.ID()).Components[model.Etcd].Running != model.OlderKeys() {
+	if len(r.Pods) == 0 || r.Set[0] != model.Etcd || !e.Have.At(e.ID()).Components[model.Etcd].HasOlderKeys() {
 		return change.RestartWithPods(ctx, e, r)
 	}
 	if err := remote.GatePod(ctx, e); err != nil {

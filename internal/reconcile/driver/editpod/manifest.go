@@ -24,7 +24,8 @@ const forceNew = "force-new-cluster"
 
 // editManifest edits an adopted manifest to match the goal: the current one, or one that was moved aside to stop or restart its pod.
 // It returns false if there is neither, and kubeadm then writes one.
-func editManifest(ctx context.Context, e remote.Env, r change.Request, h *goal.Host, v model.Component, svc *service.Service) (bool, error) {
+func editManifest(ctx context.Context, e remote.Env, r change.Request, h *goal.Host, v model.Component,
+	svc *service.Service) (bool, error) {
 	aside := path.Join(e.Goal.Layout.Own.Stopped, path.Base(svc.Path()))
 	text, err := e.Host.ReadFile(ctx, svc.Path())
 	if errors.Is(err, fs.ErrNotExist) {

@@ -16,7 +16,7 @@ import (
 // onlyRereads reports whether a static pod is as desired, except that its keys have changed since it started.
 func onlyRereads(e remote.Env, r change.Request, v model.Component) bool {
 	is, want := e.Have.Hosts[e.ID()].Components[v], r.Want.Components[v]
-	return want.Pod && is.Running == model.OlderKeys() && model.Same(is.Disk, want.Disk) && len(r.Pods) == 0
+	return want.Pod && is.HasOlderKeys() && model.Same(is.Disk, want.Disk) && len(r.Pods) == 0
 }
 
 // restartForKeys restarts a static pod of an adopted cluster, whose hosts may lack crictl. It ends the process, and the kubelet starts
@@ -24,7 +24,8 @@ func onlyRereads(e remote.Env, r change.Request, v model.Component) bool {
 func restartForKeys(ctx context.Context, e remote.Env, r change.Request, v model.Component) error {
 	svc := e.Goal.Host(e.ID()).Services[v]
 	if v != model.APIServer {
-		_, err := remote.ShDetached(ctx, e, "restart "+svc.Name, "restart-"+v.String(), e.Goal.Layout.Script(service.Workloads+remote.RestartPodScript),
+		_, err := remote.ShDetached(ctx, e, "restart "+svc.Name, "restart-"+v.String(),
+			e.Goal.Layout.Script(service.Workloads+remote.RestartPodScript),
 			svc.Name)
 		return err
 	}

@@ -18,8 +18,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// cloneComponent clones a component from another host: its unit and all files that it references, with newly issued certificates. The unit is
-// written last, because that marks the component as installed.
+// cloneComponent clones a component from another host: its unit and all files that it references, with newly issued certificates. The unit
+// is written last, because that marks the component as installed.
 func cloneComponent(ctx context.Context, e remote.Env, r change.Request, v model.Component) error {
 	if e.Goal.Layout.Origins.EtcdBesidePods() { // the host's other binaries are quorate's own, so no step has copied these
 		if _, err := sibling.CopyBinaries(ctx, e, v); err != nil {

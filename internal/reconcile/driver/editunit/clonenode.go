@@ -12,8 +12,8 @@ import (
 	"quorate.dev/quorate/internal/render/clone"
 )
 
-// assignPodCIDR gives a new host its own pod CIDR in a hand-written CNI configuration. The configuration of a pod network that runs as pods is
-// not copied, because those pods write it.
+// assignPodCIDR gives a new host its own pod CIDR in a hand-written CNI configuration. The configuration of a pod network that runs as pods
+// is not copied, because those pods write it.
 func assignPodCIDR(ctx context.Context, e remote.Env, pair clone.Pair, found map[string]clone.File, has map[string][]byte) error {
 	at := e.Goal.Layout.CNI.Conf + "/"
 	for p, f := range found {

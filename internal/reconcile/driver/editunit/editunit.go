@@ -66,7 +66,7 @@ func editMember(ctx context.Context, e remote.Env, r change.Request, is model.Co
 			return err
 		}
 	}
-	if is.Running.Is(service.OtherBinary) || is.Running == model.OlderKeys() {
+	if is.Running.Is(service.OtherBinary) || is.HasOlderKeys() {
 		return restart(ctx, e, model.Etcd)
 	}
 	return nil

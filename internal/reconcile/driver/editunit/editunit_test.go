@@ -37,7 +37,8 @@ func shrinking(h host.Host) (change.Request, remote.Env) {
 	for _, id := range []model.HostID{"cp1", "cp2", "cp3"} {
 		have.Put(id, model.Host{Etcd: model.EtcdState{Data: model.Is(true)}, Origin: model.FoundUnits})
 	}
-	e := remote.Env{Host: h, Have: have, Goal: &goal.Goal{Layout: at, Hosts: map[model.HostID]*goal.Host{"cp1": {Node: topology.Node{Name: "cp1"}}}},
+	e := remote.Env{Host: h, Have: have, Goal: &goal.Goal{Layout: at,
+		Hosts: map[model.HostID]*goal.Host{"cp1": {Node: topology.Node{Name: "cp1"}}}},
 		Say: func(string, ...any) {}, Keep: func(string, string) {},
 		At: func(address string) model.HostID {
 			for i, id := range []model.HostID{"cp1", "cp2", "cp3"} {

@@ -17,11 +17,12 @@ import (
 
 // Apply brings kubeadm's manifests to the desired state, and restarts their pods.
 func Apply(ctx context.Context, e remote.Env, r change.Request) error {
-	return change.InOrder(ctx, e, r, change.InstallFiles, change.HoldKubelet, change.HastenKubelet, writeManifests, change.SetOverridesAside, change.RestartWithPods, change.Start)
+	return change.InOrder(ctx, e, r, change.InstallFiles, change.HoldKubelet, change.HastenKubelet, writeManifests, change.SetOverridesAside,
+		change.RestartWithPods, change.Start)
 }
 
-// writeManifests edits an existing manifest if only its flags and image differ. Otherwise it is backed up, and kubeadm rewrites the whole file,
-// which drops any manual additions.
+// writeManifests edits an existing manifest if only its flags and image differ. Otherwise it is backed up, and kubeadm rewrites the whole
+// file, which drops any manual additions.
 func writeManifests(ctx context.Context, e remote.Env, r change.Request) error {
 	h := e.Goal.Host(e.ID())
 	for _, v := range r.Outdated(e) {
@@ -68,8 +69,8 @@ d=$2/$(date -u +%Y%m%dT%H%M%SZ)${1%/*}; mkdir -p -m 700 "$2" && mkdir -p "$d" &&
 	return err
 }
 
-// prepareAdditions checks that the sources of the user's volumes exist. It also moves aside the component's patches that are no longer desired,
-// because kubeadm applies every patch that it finds.
+// prepareAdditions checks that the sources of the user's volumes exist. It also moves aside the component's patches that are no longer
+// desired, because kubeadm applies every patch that it finds.
 func prepareAdditions(ctx context.Context, e remote.Env, svc *service.Service) error {
 	wanted := lists.Map(svc.Files, func(f service.File) string { return path.Base(f.Path) })
 	out, err := remote.Sh(ctx, e, "move old patches aside", `cd "$1" 2>/dev/null || exit 0
@@ -92,7 +93,8 @@ done`, e.Goal.Layout.Kubelet.Patches, e.Goal.Layout.Own.Kept, svc.Name, strings.
 	missing, err := remote.Sh(ctx, e, "check the volumes' sources", `for p; do [ -e "$p" ] || echo "$p"; done`, svc.Made.Sources...)
 	if err == nil && missing != "" {
 		err = fmt.Errorf("%s does not exist on %s, so its pod would never start; create it, or set pathType: "+
-			"DirectoryOrCreate (spec.components.%s.extraVolumes); nothing was changed", strings.Join(strings.Fields(missing), ", "), e.ID(), svc.Name)
+			"DirectoryOrCreate (spec.components.%s.extraVolumes); nothing was changed", strings.Join(strings.Fields(missing), ", "), e.ID(),
+			svc.Name)
 	}
 	return err
 }

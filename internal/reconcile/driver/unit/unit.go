@@ -12,7 +12,8 @@ import (
 
 // Apply writes the files of units. It then starts, restarts or reloads each as needed, without waiting for it.
 func Apply(ctx context.Context, e remote.Env, r change.Request) error {
-	return change.InOrder(ctx, e, r, change.InstallFiles, change.SetOverridesAside, shareAddresses, dropTunnel, change.RestartWithPods, change.Start)
+	return change.InOrder(ctx, e, r, change.InstallFiles, change.SetOverridesAside, shareAddresses, dropTunnel, change.RestartWithPods,
+		change.Start)
 }
 
 // giveSockets changes the owner of the sockets of a unit's main process and its children.

@@ -26,7 +26,8 @@ import (
 // its API server may be unable to decrypt Secrets. The configuration that is stored in the cluster does not change.
 
 // manualEdits reads a component's manifest on a sibling. It returns the edits, and kubeadm's configuration with their flags.
-func manualEdits(ctx context.Context, e remote.Env, from host.Host, to *goal.Host, v model.Component, config []byte) (clone.Edits, []byte, error) {
+func manualEdits(ctx context.Context, e remote.Env, from host.Host, to *goal.Host, v model.Component,
+	config []byte) (clone.Edits, []byte, error) {
 	file := component.ManifestPath(e.Goal.Layout, v)
 	text, err := from.ReadFile(ctx, file)
 	if errors.Is(err, fs.ErrNotExist) {

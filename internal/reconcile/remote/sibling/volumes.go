@@ -129,7 +129,8 @@ func FilesToJoin(ctx context.Context, e remote.Env, h *goal.Host) ([]host.File, 
 	return append(files, saved.Manifests...), remote.CreateUsersAndDirs(ctx, e, remote.Directories(saved.Tree), files)
 }
 
-// ControlPlaneNode returns a control plane node that has the contents of the volumes: an adopted one, or a running one to which they were copied.
+// ControlPlaneNode returns a control plane node that has the contents of the volumes: an adopted one, or a running one to which they were
+// copied.
 func ControlPlaneNode(e remote.Env) (host.Host, error) {
 	var joined host.Host
 	for _, id := range e.Have.IDs() { // including one that is being replaced

@@ -1,0 +1,109 @@
+package membership
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/sibling"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// EtcdTools provides a host with the binaries that read the data of a stopped member. of is who set up the host.
+func EtcdTools(ctx context.Context, e remote.Env, of model.Origin) error {
+	var err error
+	switch {
+	case e.Goal.Layout.Origins.Cloned(model.Etcd):
+		err = linkUnitTools(ctx, e)
+	case of.Found(): // it may have them only in an image
+		err = LinkEtcdTools(ctx, e)
+	default:
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return checkEtcdutl(ctx, e.Host, e.Goal.Layout)
+}
+
+// CanSave returns an error if a host lacks the binaries that save a snapshot.
+func CanSave(ctx context.Context, h host.Host, at layout.Layout) error {
+	if !at.Origins.Cloned(model.Etcd) { // only an adopted unit may have been installed without etcdctl
+		return nil
+	}
+	return etcd.CanSave(ctx, h, at)
+}
+
+// etcdutlScript prints nothing if the host's etcdutl has the flags that recover.sh needs, or if there is none. Otherwise it prints the
+// path, and on a second line the error if the program fails.
+const etcdutlScript = `[ -e $AT_TOOLS/etcdutl ] || exit 0
+if help=$($AT_TOOLS/etcdutl snapshot restore --help 2>&1); then
+	case $help in *--bump-revision*) ;; *) readlink -f $AT_TOOLS/etcdutl ;; esac
+else
+	status=$?
+	readlink -f $AT_TOOLS/etcdutl
+	printf 'exit status %s: %s\n' $status "$help"
+fi`
+
+// checkEtcdutl refuses an etcdutl with which a recovery would fail after etcd has been stopped.
+func checkEtcdutl(ctx context.Context, h host.Host, at layout.Layout) error {
+	out, err := host.Output(ctx, h, host.Script{What: "check etcdutl", Text: at.Script(etcdutlScript)})
+	if err != nil || out == "" {
+		return err
+	}
+	binary, failure, fails := strings.Cut(out, "\n")
+	if fails {
+		failure, _, _ = strings.Cut(failure, "\n")
+		return host.Errorf(h.Name(), "%s does not run (%s); install it again from etcd's release, then run the same command again",
+			binary, strings.TrimRight(failure, ": "))
+	}
+	return host.Errorf(h.Name(), "%s is older than %s, and cannot keep revisions from going back; replace it with the etcdutl "+
+		"of a newer 3.5 release, then run the same command again", binary, release.OldestRestorableEtcd)
+}
+
+// etcdBinaries returns quorate's own etcd binaries for the step's host.
+func etcdBinaries(e remote.Env) []artifact.File {
+	return lists.Where(e.Goal.Host(e.ID()).Built.Binaries, func(f artifact.File) bool {
+		return slices.Contains(goal.EtcdPrograms, f.Name)
+	})
+}
+
+// LinkEtcdTools installs quorate's own etcd binaries as the host's tools.
+func LinkEtcdTools(ctx context.Context, e remote.Env) error {
+	return remote.PlaceAndLink(ctx, e, etcdBinaries(e), func(name string) string { return path.Join(e.Goal.Layout.Own.Tools, name) })
+}
+
+// linkUnitTools uses the tools that are installed with an adopted etcd unit, which may be unable to read data from another version's
+// etcdutl.
+func linkUnitTools(ctx context.Context, e remote.Env) error {
+	if id := e.ID(); e.Have.Hosts[id].Components[model.Etcd].Disk.Is("") {
+		return nil // it has not joined yet
+	}
+	found, err := sibling.BinariesOf(ctx, e, e.Host, model.Etcd)
+	if err != nil {
+		return err
+	}
+	var links []string
+	for i, p := range found {
+		name := path.Base(p.Path)
+		if i == 0 {
+			name = model.Etcd.String()
+		}
+		links = append(links, path.Join(e.Goal.Layout.Own.Tools, name), p.Path, "")
+	}
+	if len(found) < 3 {
+		return host.Errorf(e.Host.Name(), "etcdctl or etcdutl is missing; install both from the release of etcd that runs there, beside "+
+			"its binary, then run the same command again. etcd 3.4 has no etcdutl, and must be restored with etcdctl")
+	}
+	_, err = remote.Sh(ctx, e, "link etcd's tools", remote.LinkScript, links...)
+	return err
+}

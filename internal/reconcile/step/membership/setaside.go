@@ -1,0 +1,89 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/reconcile/step/run"
+)
+
+// SetAside stops etcd on a host that is not a member, and moves its old data to the backups. A local API server that does not count as
+// ready may be serving that data, so it is stopped too, and starts with empty caches once the host has joined.
+type SetAside struct{ precond.Host }
+
+func (s SetAside) About() plan.About {
+	return plan.About{Kind: "set-aside", Host: s.ID, Title: "move old etcd data aside",
+		Why: "it belongs to a removed member; backed up under " + layout.Quorate().Kept}
+}
+
+func (s SetAside) Need(c model.Cluster) error {
+	if err := cmp.Or(s.Reach(c), s.MarkedFirst(c)); err != nil {
+		return err
+	}
+	if !c.Hosts[s.ID].Etcd.Member.Is(model.NoMember) || !c.Quorum("") {
+		return errors.New("etcd has not confirmed that it is no longer a member")
+	}
+	return precond.KnowsSuperseded(s.Host, c)
+}
+
+func (s SetAside) Effect(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) {
+		if !h.Etcd.Data.Is(false) {
+			h.Components[model.Etcd].Running = model.Is("") // clear the reason for its failure along with its data
+		}
+		h.Etcd.Data, h.Etcd.Bootstrapped, h.Etcd.Healthy, h.Etcd.DataLost = model.Is(false), model.Is(true), model.Is(false), false
+		h.Etcd.Damaged = false
+		stopStale(h)
+	})
+}
+
+func (s SetAside) Interim(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) {
+		h.Etcd.Data, h.Etcd.Bootstrapped = model.Unknown[bool]("being moved"), model.Is(true)
+		stopStale(h)
+	})
+}
+
+func (s SetAside) Do(ctx context.Context, e remote.Env) error {
+	at := e.Goal.Layout
+	services := []string{at.Unit(model.Etcd)}
+	for _, v := range StaleComponents(e.Have.Hosts[s.ID]) {
+		services = append(services, at.Unit(v))
+	}
+	kept, err := remote.ShDetached(ctx, e, "move old etcd data aside", "set-aside", service.Script(at, `k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)
+stop_services "$@"
+d=$k$AT_ETCD_DATA; mkdir -p -m 700 "$d"
+[ -e $AT_ETCD_DATA/member ] && mv $AT_ETCD_DATA/member "$d/"
+for f in $AT_ETCD_LOG/*.wal; do [ ! -f "$f" ] || { mkdir -p "$k$AT_ETCD_LOG" && mv "$f" "$k$AT_ETCD_LOG/"; }; done
+install -D -m 0644 /dev/null $AT_BOOTSTRAPPED; echo "$d"`), services...)
+	if err != nil {
+		return remote.WithStderr(err)
+	}
+	e.Keep("etcd data", kept)
+	return nil
+}
+
+// StaleComponents returns the services that SetAside stops besides etcd.
+func StaleComponents(h model.Host) []model.Component {
+	if h.Ready.Is(true) || !h.Runs(model.APIServer) && !h.Components[model.APIServer].Pod { // a static pod may start at any moment
+		return nil
+	}
+	return []model.Component{model.APIServer, model.ControllerManager, model.Scheduler}
+}
+
+func stopStale(h *model.Host) {
+	services := StaleComponents(*h)
+	for _, v := range append(services, model.Etcd) {
+		run.End(h, v)
+	}
+	if len(services) > 0 {
+		h.Ready, h.ServesName, h.EtcdVia = model.Is(false), model.Is(false), model.Is(model.Route{})
+	}
+}

@@ -1,0 +1,60 @@
+package nodes
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/testenv"
+)
+
+// A removed host keeps nothing that could start again or give access to the cluster. A second run, as after an interruption, changes
+// nothing.
+func TestCleanUnits(t *testing.T) {
+	dir := t.TempDir()
+	at := layout.Systemd().With(nil, nil, map[string]string{"etcd": "kube-etcd"})
+	at.Origins = model.AllOf(model.FoundUnits)
+	at.Own.Kept, at.Own.Config, at.Own.Marker = dir+"/kept", dir+"/quorate", dir+"/quorate/cluster"
+	at.Kubernetes, at.PKI.Dir, at.UnitDir = dir+"/kubernetes", dir+"/kubernetes/cert", dir+"/units"
+	at.Etcd.Data, at.Etcd.Log, at.Kubelet.Kubeconfig = dir+"/etcd/data", dir+"/etcd/wal", dir+"/kubernetes/kubelet.kubeconfig"
+	const pem = "-----BEGIN RSA PRIVATE KEY-----\n"
+	for path, text := range map[string]string{"quorate/cluster": "prod\n", "kubernetes/cert/ca-key.pem": pem + "ca",
+		"kubernetes/cert/ca.pem": "ca", "kubernetes/cert/kubernetes-key.pem": pem + "leaf", "kubernetes/audit-policy.yaml": "kind: Policy",
+		"kubernetes/kube-scheduler.kubeconfig": "client-key-data: x\n", "units/kube-etcd.service": "[Service]\n",
+		"units/web.service": "[Service]\n", "units/kube-apiserver.service.d/limits.conf": "[Service]\n",
+		"etcd/data/member/snap/db": "x", "etcd/wal/0-0.wal": "x", "etcd/wal/notes": "x",
+		"bin/systemctl": "#!/bin/sh\n[ \"$1\" != is-active ]\n"} {
+		testenv.CreateFile(t, filepath.Join(dir, path), text, 0o700)
+	}
+	script := strings.Replace(cleanScript(at, model.FoundUnits), "PATH=", "PATH="+dir+"/bin:", 1)
+	run := func(args ...string) string {
+		cmd := exec.Command("sh", append([]string{"-s"}, args...)...)
+		cmd.Stdin = strings.NewReader(script)
+		return string(testenv.Run(t, cmd))
+	}
+	ca := fmt.Sprintf("%x", sha256.Sum256([]byte(pem+"ca")))
+	output := run("prod", "clean", ca, "data")
+	testenv.Contains(t, output, "kept "+dir+"/kept/", "destroyed 1 files with the cluster's keys", "destroyed etcd's data",
+		"left 2 files in "+dir+"/kept/", "with keys that still give access to the cluster")
+	if again := run("prod", "clean", ca, "data"); !strings.Contains(again, "has no marker file") {
+		t.Errorf("the second run: %s", again)
+	}
+	var left []string
+	_ = filepath.Walk(dir, func(path string, info os.FileInfo, err error) error {
+		if path = strings.TrimPrefix(path, dir+"/"); err == nil && !info.IsDir() && !strings.HasPrefix(path, "kept/") {
+			left = append(left, path)
+		}
+		return err
+	})
+	want := []string{"bin/systemctl", "etcd/wal/notes", "kubernetes/audit-policy.yaml", "kubernetes/cert/ca.pem", "units/web.service"}
+	if !slices.Equal(left, want) {
+		t.Errorf("left are %q, not %q", left, want)
+	}
+}

@@ -1,0 +1,113 @@
+package setup
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/plain"
+)
+
+//go:embed pull.sh
+var pullText string
+
+const (
+	pullSilence = 8 * time.Second // a registry that sends no data for this long counts as unreachable
+	pullLimit   = 4 * time.Minute // for all of a node's images; the rest of the step's time is for uploading them
+)
+
+// importMissing gives a node the images that it lacks and no others. Those with the cluster's own names are pulled if possible.
+func (s Images) importMissing(ctx context.Context, e remote.Env, h *goal.Host) error {
+	missing := s.lacks(e, h.Images)
+	if s.Want.ImageSource != "" {
+		var err error
+		if missing, err = s.tryPulls(ctx, e, h, missing); err != nil {
+			return err
+		}
+	}
+	if rest := lists.Without(missing, e.Goal.Artifacts.PluginImages); len(rest) < len(missing) { // a network plugin's come as one set
+		if err := s.imports(ctx, e, h, h.Built.PluginImages, lists.Without(missing, rest)...); err != nil {
+			return err
+		}
+		missing = rest
+	}
+	if len(h.Built.Single) > 0 {
+		return s.oneByOne(ctx, e, h, missing)
+	}
+	for _, set := range h.Built.ImagesFor(h.Node) {
+		images, err := missing, error(nil)
+		if h.Built.Subset != nil {
+			set, images, err = h.Built.Subset(ctx, set, missing)
+		}
+		if err == nil && len(images) > 0 {
+			err = s.imports(ctx, e, h, set, images...)
+		}
+		if err != nil {
+			return err
+		}
+		missing = lists.Without(missing, images)
+	}
+	return nil
+}
+
+// oneByOne imports images under the cluster's own names.
+func (s Images) oneByOne(ctx context.Context, e remote.Env, h *goal.Host, missing []string) error {
+	for _, image := range missing {
+		f, ok := h.Built.Single[image]
+		if !ok {
+			return fmt.Errorf("%s needs the image %s, which quorate did not prepare for this run; apply again", s.ID, image)
+		}
+		if mode := h.Inputs.Spec.Network.ProxyMode; s.Want.ImageSource != "" {
+			if image == h.Inputs.ImageKubeProxy && h.Built.OnlyNFTables && mode != "nftables" {
+				return fmt.Errorf("%s could not pull %s, and quorate's copy was built from source and does not support the proxy mode %s; "+
+					"let the node pull the image, or set spec.artifacts.source: upstream", s.ID, image, mode)
+			}
+			e.Say("%s: importing quorate's copy of %s", s.ID, image)
+		}
+		if err := s.imports(ctx, e, h, f, image); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// tryPulls returns the images that the node could not pull. A repository that fails is not tried again, unless it merely lacks an image.
+func (s Images) tryPulls(ctx context.Context, e remote.Env, h *goal.Host, images []string) (missing []string, err error) {
+	deadline, failed := time.Now().Add(pullLimit), map[string]string{}
+	seconds := func(d time.Duration) string { return strconv.Itoa(max(1, int(d.Seconds()))) }
+	for _, image := range images {
+		why, skip := failed[path.Dir(image)]
+		if !skip {
+			host.Progressed(ctx) // each image has the whole time limit
+			out, err := host.Output(ctx, e.Host, host.Script{What: "pull " + image, Text: h.Inputs.Layout.Script(pullText), Unit: "images",
+				Args: []string{image, seconds(pullSilence), seconds(time.Until(deadline))}})
+			if err != nil {
+				return nil, err
+			}
+			if why = pullError(out); why == "pulled" {
+				e.Say("%s: pulled %s", s.ID, image)
+				continue
+			}
+			if !strings.Contains(why, "not found") && !strings.Contains(why, "manifest unknown") {
+				failed[path.Dir(image)] = "not tried after the failure of " + image
+			}
+		}
+		e.Say("%s: did not pull %s: %s", s.ID, image, why)
+		missing = append(missing, image)
+	}
+	return missing, nil
+}
+
+// pullError shortens crictl's message, which repeats the image's name several times, to its cause.
+func pullError(out string) string {
+	parts := strings.Split(strings.Trim(plain.Line(strings.TrimSpace(out)), `" `), `": `)
+	return strings.ReplaceAll(parts[len(parts)-1], `\"`, `"`)
+}
