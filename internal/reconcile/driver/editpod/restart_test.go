@@ -39,6 +39,7 @@ func TestGateIsAwaitedAfterTheRestartJob(t *testing.T) {
 	running := &model.Host{Reached: model.Is(true)}
 	running.Components[model.APIServer] = model.ComponentState{Pod: true, Running: model.Is("old")}
 	e.Have.Edit("cp1", func(h *model.Host) { *h = *running })
+	running.Components[model.APIServer].Running = model.Is("new")
 	r := change.Request{Want: running, Set: []model.Component{model.APIServer}}
 	pod := service.MadeService("kube-apiserver", service.AdoptedPods{StaticPods: service.Pods(e.Goal.Layout)}, service.Made{}, nil)
 	e.Goal.Hosts["cp1"].Services[model.APIServer] = &pod
