@@ -98,8 +98,8 @@ func missing(s plan.Step, have model.Cluster) (words, fields string) {
 			out = append(out, name+" is still installed")
 		case is.Or(model.Installed{}).Digest == w.Or(model.Installed{}).Digest:
 			out = append(out, name+" is applied, but not all of its pods are ready")
-		case strings.HasPrefix(is.Or(model.Installed{}).Digest, "lacks "):
-			out = append(out, name+" still "+is.Or(model.Installed{}).Digest)
+		case is.Why() != "":
+			out = append(out, name+" still "+is.Why())
 		default:
 			out = append(out, name+" in the cluster still differs from what was applied")
 		}

@@ -52,7 +52,7 @@ func (o *Observation) kubeadmConfigState(g *goal.Goal) model.Known[model.Install
 	}
 	slices.Sort(lacks)
 	if len(lacks) > 0 {
-		return model.Is(model.Installed{Digest: "lacks " + strings.Join(lacks, ", "), Valid: true})
+		return model.Valid(model.Older).Because("lacks " + strings.Join(lacks, ", "))
 	}
 	return model.Valid(service.AsFound)
 }

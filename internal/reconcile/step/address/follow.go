@@ -110,7 +110,7 @@ func (s BeginMove) Outdate(c *model.Cluster) {
 		}
 	})
 	if m.Followers.Kubeadm {
-		c.Addons[addon.AddonKubeadm] = model.Valid("lacks the new addresses")
+		c.Addons[addon.AddonKubeadm] = model.Valid(model.Older).Because("lacks the new addresses")
 	}
 	if m.Followers.Published { // any other server would count as an endpoint that must keep working
 		c.Published.ClusterInfo, c.Published.KubeadmConfig = model.Is(""), model.Is("")

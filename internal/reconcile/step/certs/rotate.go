@@ -96,7 +96,7 @@ func (s RotateKey) Need(c model.Cluster) error {
 func (s RotateKey) Effect(c *model.Cluster) {
 	if _, is := c.Addons[addon.AddonKubeadm]; is && s.first && c.Generations[s.key] == 0 {
 		c.Addons = maps.Clone(c.Addons) // never in place: see model.Cluster.Try
-		c.Addons[addon.AddonKubeadm] = model.Valid("lacks the encryption configuration")
+		c.Addons[addon.AddonKubeadm] = model.Valid(model.Older).Because("lacks the encryption configuration")
 	}
 	c.Generations[s.key] = max(c.Generations[s.key], s.to)
 	s.TakeKey.Effect(c)

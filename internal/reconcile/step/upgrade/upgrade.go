@@ -19,7 +19,7 @@ import (
 func Behind(have, want model.Cluster) model.Cluster {
 	have = have.Clone()
 	if have.Origins.AdoptedKubeadm() {
-		have.Addons[addon.AddonKubeadm] = model.Valid("lacks the versions")
+		have.Addons[addon.AddonKubeadm] = model.Valid(model.Older).Because("lacks the versions")
 	}
 	for id, w := range want.Hosts {
 		have.Edit(id, func(h *model.Host) {
