@@ -108,6 +108,22 @@ func TestImportsPointDownwards(t *testing.T) {
 	}
 }
 
+// A driver can be deleted without editing a step or another driver, and knows nothing of plans.
+func TestDriversStandAlone(t *testing.T) {
+	const drivers = module + "internal/reconcile/driver"
+	planning := regexp.MustCompile(`/reconcile/(plan|step|engine)(/|$)`)
+	for _, p := range packages(t) {
+		for _, i := range p.Imports {
+			if strings.HasPrefix(i, drivers+"/") && i != drivers+"/change" && p.ImportPath != drivers {
+				t.Errorf("%s imports the driver %s; only package driver may", p.name(), i)
+			}
+			if strings.HasPrefix(p.ImportPath, drivers) && planning.MatchString(i) {
+				t.Errorf("%s imports %s, but drivers do only I/O", p.name(), i)
+			}
+		}
+	}
+}
+
 // TestLoadBalancerStandsAlone keeps quorate-lb small: it runs on every node.
 func TestLoadBalancerStandsAlone(t *testing.T) {
 	out := testenv.Output(t, exec.Command("go", "list", "-deps", module+"cmd/quorate-lb"))
