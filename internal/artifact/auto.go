@@ -39,9 +39,15 @@ type NoSourceError struct {
 	Missing string // the first missing artifact
 	Bundle  string // the path at which a bundle was expected
 	Why     error  // why the upstream downloads were unreachable
+	Pinned  bool   // only downloads that match artifacts.checksums count
 }
 
 func (e NoSourceError) Error() string {
+	if e.Pinned {
+		return fmt.Sprintf("the store has no copy of %s that was verified against artifacts.checksums, and the upstream downloads did not "+
+			"respond within %s (%v); set HTTPS_PROXY, or mirrors in artifacts.baseURLs; to work offline, pin everything that "+
+			"quorate artifacts checksums lists, and run quorate artifacts build in advance", e.Missing, reachTime, e.Why)
+	}
 	return fmt.Sprintf(`%s is not in the store, and it cannot be fetched; one of these is needed:
   the store: copy it from a machine that has it, or run there, with the same cluster file: quorate artifacts build
   a bundle: put it at %s (create it with quorate artifacts bundle on a machine that has the artifacts)
@@ -56,7 +62,12 @@ func (a *Auto) Fetch(ctx context.Context, v Versions, arch string, names []strin
 			return byName(a.modules.Fetch(ctx, v, arch, names, progress))
 		}
 		version := strings.TrimPrefix(v.Get(c), "v")
-		have, err := a.stored(ctx, v, arch, progress, func() (map[string]File, error) { return a.store.programs(c, version, arch, names) })
+		have, err := a.stored(ctx, v, arch, progress, func() (map[string]File, error) {
+			if a.pinned {
+				return a.upstream.pinnedBinaries(c, version, arch, names, teller(c, progress))
+			}
+			return a.store.programs(c, version, arch, names)
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -82,11 +93,16 @@ func (a *Auto) Images(ctx context.Context, v Versions, arch, set string, names [
 	if err != nil {
 		return File{}, err
 	}
-	have, err := a.stored(ctx, v, arch, progress, func() (map[string]File, error) { return a.store.images(tar, arch, refs) })
+	have, err := a.stored(ctx, v, arch, progress, func() (map[string]File, error) {
+		if a.pinned {
+			return a.upstream.pinnedImages(v, arch, set, tar, refs, teller("images-"+set, progress))
+		}
+		return a.store.images(tar, arch, refs)
+	})
 	if err != nil {
 		return File{}, err
 	}
-	if have != nil && slices.Contains(names, "kube-proxy") && a.store.outdated(have[tar]) {
+	if have != nil && !a.pinned && slices.Contains(names, "kube-proxy") && a.store.outdated(have[tar]) {
 		if f, err := packed(ctx, a.store, a.store.fetch, v, arch, set, names, progress); err == nil {
 			return f, nil
 		} // a bundle has the images but not their binaries, so use it as it is
@@ -104,12 +120,12 @@ func (a *Auto) Images(ctx context.Context, v Versions, arch, set string, names [
 	return packed(ctx, a.store, a.Fetch, v, arch, set, names, progress)
 }
 
-// stored searches the store with look, and again after importing a bundle. It returns nil if anything is missing, or if checksums are
-// pinned.
+// stored searches the store with look and, unless checksums are pinned, again after importing a bundle. It returns nil if anything is
+// missing.
 func (a *Auto) stored(ctx context.Context, v Versions, arch string, progress func(Event),
 	look func() (map[string]File, error)) (map[string]File, error) {
 	if a.pinned {
-		return nil, nil
+		return look()
 	}
 	return a.bundled(ctx, v, arch, progress, look)
 }
@@ -174,7 +190,7 @@ func (a *Auto) none(ctx context.Context, missing string, v Versions, arch string
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return NoSourceError{missing, a.bundle(v, arch), a.away}
+	return NoSourceError{missing, a.bundle(v, arch), a.away, a.pinned}
 }
 
 // reach is reachable with a cached result.

@@ -163,7 +163,7 @@ func (s *Store) unpack(in io.Reader, dir, name, sum string) error {
 		return err
 	}
 	if got, _, err := localfile.Digest(tmp); err != nil || got != sum {
-		return errors.Join(fmt.Errorf("%s is corrupt: its SHA-256 is %s, not %s; copy the bundle again", name, got, sum), err)
+		return errors.Join(mismatchError{fmt.Errorf("%s is corrupt: its SHA-256 is %s, not %s; copy the bundle again", name, got, sum)}, err)
 	}
 	_, err := s.add(name, tmp)
 	return err

@@ -15,6 +15,13 @@ import (
 
 var sumForm = regexp.MustCompile(`^[0-9a-fA-F]{64}$`)
 
+type mismatchError struct{ error }
+
+// IsMismatch reports whether a fetch failed because a download, a file in a bundle or a Go module did not match its checksum.
+func IsMismatch(err error) bool {
+	return errors.As(err, new(mismatchError)) || err != nil && strings.Contains(err.Error(), "checksum mismatch") // from the go command
+}
+
 // checksum reads a published checksum file and returns the digest of name.
 func (u *Upstream) checksum(ctx context.Context, url, name string) (string, error) {
 	var text []byte

@@ -58,9 +58,9 @@ func (u *Upstream) download(ctx context.Context, url, want, part string, tell te
 		if err := os.Remove(part); err != nil {
 			return fmt.Errorf("remove a corrupt download: %w", err)
 		}
-		last = fmt.Errorf("%s: its SHA-256 is %s, but the published one is %s; the file was discarded: "+
+		last = mismatchError{fmt.Errorf("%s: its SHA-256 is %s, but the published one is %s; the file was discarded: "+
 			"try again, or contact the server's operator", url,
-			got, want)
+			got, want)}
 		if !resumed {
 			return last // a complete download would have the same digest again
 		}

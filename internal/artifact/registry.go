@@ -9,6 +9,9 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
+// pullFormat begins the recipe of a set of pulled images.
+const pullFormat = "1\n"
+
 // Images pulls the named images and packs them as published; their layers are
 // checked against the digests of their manifests while they are read.
 func (u *Upstream) Images(ctx context.Context, v Versions, arch, set string, names []string, progress func(Event)) (File, error) {
@@ -16,13 +19,10 @@ func (u *Upstream) Images(ctx context.Context, v Versions, arch, set string, nam
 	if err != nil {
 		return File{}, err
 	}
-	recipe := []byte("1\n")
+	recipe := []byte(pullFormat)
 	own := map[string][]File{}
 	for _, img := range imgs {
-		recipe = fmt.Appendf(recipe, "%s\n", img.ref(v))
-		if pin := u.pin(img.ref(v)); pin != "" {
-			recipe = fmt.Appendf(recipe, "sha256:%s\n", pin)
-		}
+		recipe = u.appendImage(recipe, img.ref(v))
 		if img.ref(v) != TestImage {
 			continue
 		}
@@ -38,6 +38,30 @@ func (u *Upstream) Images(ctx context.Context, v Versions, arch, set string, nam
 		}
 		return u.pull(ctx, img.ref(v), arch)
 	})
+}
+
+// appendImage adds an image and its pin to the recipe of a set.
+func (u *Upstream) appendImage(recipe []byte, ref string) []byte {
+	if pin := u.pin(ref); pin != "" {
+		return fmt.Appendf(recipe, "%s\nsha256:%s\n", ref, pin)
+	}
+	return fmt.Appendf(recipe, "%s\n", ref)
+}
+
+// pinnedImages returns a set's tar from the store, or nil unless each image has a pin and was pulled by it.
+func (u *Upstream) pinnedImages(v Versions, arch, set, tar string, refs []string, tell telling) (map[string]File, error) {
+	recipe := []byte(pullFormat)
+	for _, ref := range refs {
+		if u.pin(ref) == "" {
+			return nil, nil
+		}
+		recipe = u.appendImage(recipe, ref)
+	}
+	have, missing, err := u.store.lookup(imageKey("upstream", set, arch, v, recipe), []string{tar}, tell)
+	if len(missing) > 0 {
+		return nil, err
+	}
+	return have, err
 }
 
 // pull opens an image in its registry or that registry's mirror, by the pinned digest or the one that the upstream registry reports.

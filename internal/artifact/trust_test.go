@@ -131,6 +131,44 @@ func TestPinDecidesAboutTheStore(t *testing.T) {
 	}
 }
 
+func TestAutoUsesPinnedDownloadsOffline(t *testing.T) {
+	const pause = "registry.k8s.io/pause:3.10.2"
+	m, s, v := newMirror(t), newStore(t), resolved(t)
+	m.files[kubeletPath] = []byte("good")
+	fetch := func(src Source) (binary, images error) {
+		_, binary = src.Fetch(t.Context(), v, "amd64", []string{"kubelet"}, nil)
+		_, images = src.Images(t.Context(), v, "amd64", "tests", []string{"pause"}, nil)
+		return binary, images
+	}
+	f, _ := makeThing(t, s, "good")
+	img, err := buildImage(image{name: "pause", programs: []string{"thing"}, dir: "/", bare: true}, []File{f}, nil, "amd64", t.TempDir())
+	testenv.Check(t, err)
+	digest, err := img.Digest()
+	testenv.Check(t, err)
+	good := map[string]string{kubeletAddress: sumOf([]byte("good")), pause: digest.Hex}
+	wrong := map[string]string{kubeletAddress: sumOf(nil), pause: sumOf(nil)}
+	u := mirrored(t, s, m, m, good)
+	registrytest.Push(t, u.client, m.URL+"/mirrored/pause:3.10.2", img)
+	testenv.Check(t, errors.Join(fetch(u)))
+	testenv.Check(t, errors.Join(fetch(upstreamAt(t, s, m))))
+	if err, _ := fetch(mirrored(t, s, m, m, wrong)); !IsMismatch(err) {
+		t.Errorf("a wrong pin: %v", err)
+	}
+	m.Close()
+	offline := func(pins map[string]string) Source {
+		return &Auto{store: s, upstream: mirrored(t, s, m, m, pins), pinned: true}
+	}
+	testenv.Check(t, errors.Join(fetch(offline(good))))
+	for _, pins := range []map[string]string{wrong, {"dl.k8s.io/other": sumOf(nil)}} {
+		binary, images := fetch(offline(pins))
+		for _, err := range []error{binary, images} {
+			if err == nil || !strings.Contains(err.Error(), "verified against artifacts.checksums") {
+				t.Errorf("with %v: %v", pins, err)
+			}
+		}
+	}
+}
+
 // A tag is resolved at the upstream registry, whatever the mirror has under it.
 func TestImagesComeByDigest(t *testing.T) {
 	evil, project := newMirror(t), newMirror(t)

@@ -112,15 +112,8 @@ func (u *Upstream) Fetch(ctx context.Context, v Versions, arch string, names []s
 func (u *Upstream) component(ctx context.Context, r offer, version, arch string, names []string,
 	progress func(Event)) (map[string]File, error) {
 	tell := teller(r.component, progress)
-	key := Key{Source: "upstream", Component: r.component, Version: version, Arch: arch, Recipe: r.url}
-	// A pin also applies to files that were downloaded before it was set.
-	lookup := func() (map[string]File, []string, error) {
-		return u.store.lookupOf(key, names, tell, func(name string, got Record) bool {
-			file, _ := r.at(version, arch, name)
-			pin := u.pin(file)
-			return pin == "" || pin == got.From || !r.archive && pin == got.SHA256
-		})
-	}
+	key := r.key(version, arch)
+	lookup := func() (map[string]File, []string, error) { return u.lookup(r, version, arch, names, tell) }
 	return u.store.complete(ctx, key, names, "downloading", tell, lookup, func(w *work, have map[string]File, missing []string) error {
 		for start := time.Now(); len(missing) > 0; {
 			made, from, err := u.take(ctx, r, version, arch, missing, w.dir, tell)
@@ -138,6 +131,34 @@ func (u *Upstream) component(ctx context.Context, r offer, version, arch string,
 		}
 		return nil
 	})
+}
+
+// lookup searches the store for the binaries of a release. A pin also applies to files that were downloaded before it was set.
+func (u *Upstream) lookup(r offer, version, arch string, names []string, tell telling) (map[string]File, []string, error) {
+	return u.store.lookupOf(r.key(version, arch), names, tell, func(name string, got Record) bool {
+		file, _ := r.at(version, arch, name)
+		pin := u.pin(file)
+		return pin == "" || pin == got.From || !r.archive && pin == got.SHA256
+	})
+}
+
+// pinnedBinaries returns the named binaries from the store, or nil unless each has a pin and matches it.
+func (u *Upstream) pinnedBinaries(component, version, arch string, names []string, tell telling) (map[string]File, error) {
+	r, ok := releaseOf(component)
+	for _, name := range names {
+		if file, _ := r.at(version, arch, name); !ok || u.pin(file) == "" {
+			return nil, nil
+		}
+	}
+	have, missing, err := u.lookup(r, version, arch, names, tell)
+	if len(missing) > 0 {
+		return nil, err
+	}
+	return have, err
+}
+
+func (r offer) key(version, arch string) Key {
+	return Key{Source: "upstream", Component: r.component, Version: version, Arch: arch, Recipe: r.url}
 }
 
 // at returns the host and path of the file that contains a binary, and the path of its checksum file on that host.

@@ -97,7 +97,8 @@ func (a *wanted) read(cmd *cobra.Command) (file *spec.Cluster, v artifact.Versio
 
 func (a *wanted) selection(cmd *cobra.Command, file *spec.Cluster) fetch.Selection {
 	return fetch.Selection{Fetcher: a.target.fetcher(cmd, file), AnyCluster: a.target.file == "", Archs: a.archs, From: a.from,
-		TestImage: a.test, SkipMetricsServer: a.noMetrics}
+		TestImage: a.test, SkipMetricsServer: a.noMetrics, ThisMachine: cmd.Name() == "build" && !cmd.Flags().Changed("arch"),
+		Warn: func(err error) { fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v\n", err) }}
 }
 
 func (a *wanted) get(cmd *cobra.Command) (v artifact.Versions, files []artifact.File, err error) {

@@ -109,7 +109,8 @@ func (t *target) localBinaries(cmd *cobra.Command, file *spec.Cluster, v artifac
 	if err != nil {
 		return nil, err
 	}
-	announceFetch(cmd, file, v, runtime.GOARCH, artifact.Needed{Binaries: names})
+	missing, _ := store.For(file.Spec.Artifacts.Source).Missing(v, runtime.GOARCH, artifact.Needed{Binaries: names})
+	announceFetch(cmd, missing)
 	view := artifactProgress(cmd.ErrOrStderr(), v, artifact.Parts(names))
 	defer view.close()
 	return src.Fetch(cmd.Context(), v, runtime.GOARCH, names, view.on)

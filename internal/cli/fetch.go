@@ -105,20 +105,15 @@ func sayMissing(cmd *cobra.Command, targets []engine.Target) {
 }
 
 // announceFetch prints what the store lacks, before a command fetches it. An unreadable store is left to the fetch to report.
-func announceFetch(cmd *cobra.Command, file *spec.Cluster, v artifact.Versions, arch string, needed artifact.Needed) {
-	store, err := artifact.OpenStore("")
-	if err != nil {
-		return
-	}
-	if list, _ := store.For(file.Spec.Artifacts.Source).Missing(v, arch, needed); len(list) > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "note: %s first has to fetch %s for %s; `quorate artifacts build -f FILE` does that in advance\n",
-			cmd.CommandPath(), strings.Join(list, ", "), arch)
+func announceFetch(cmd *cobra.Command, missing []string) {
+	if len(missing) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: %s first has to fetch %s; `quorate artifacts build -f FILE` does that in advance\n",
+			cmd.CommandPath(), strings.Join(missing, ", "))
 	}
 }
 
 // announceFetch prints what the store lacks for the cluster's hosts.
 func (s *session) announceFetch(cmd *cobra.Command) {
-	for _, arch := range s.file.Spec.CPUArchs() {
-		announceFetch(cmd, s.file, s.arts.Versions, arch, s.target.fetcher(cmd, s.file).Needed(arch))
-	}
+	missing, _ := s.target.fetcher(cmd, s.file).Missing(s.arts)
+	announceFetch(cmd, missing)
 }

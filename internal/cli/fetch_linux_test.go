@@ -1,9 +1,12 @@
 package cli
 
 import (
+	"archive/tar"
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -31,7 +34,7 @@ spec:
 `
 
 // stockStore switches to a new store, with a placeholder for every binary.
-func stockStore(t *testing.T, v artifact.Versions) {
+func stockStore(t *testing.T, v artifact.Versions, arch string) {
 	cache := t.TempDir()
 	t.Setenv("XDG_CACHE_HOME", cache)
 	write := func(path, text string) {
@@ -45,7 +48,7 @@ func stockStore(t *testing.T, v artifact.Versions) {
 		write("store/sha256/"+files[name].SHA256+"/"+name, name)
 	}
 	for _, c := range []string{"kubernetes", "etcd", "containerd", "runc", "cni", "crictl"} {
-		key := artifact.Key{Source: "upstream", Component: c, Version: v.Get(c), Arch: runtime.GOARCH}
+		key := artifact.Key{Source: "upstream", Component: c, Version: v.Get(c), Arch: arch}
 		text, err := json.Marshal(artifact.Entry{Key: key, Files: files})
 		testenv.Check(t, err)
 		write("index/"+c+".json", string(text))
@@ -68,7 +71,7 @@ func TestArtifactsPrepareForAnEmergency(t *testing.T) {
 			testenv.Check(t, err)
 			v, err := goal.VersionsOf(file)
 			testenv.Check(t, err)
-			stockStore(t, v)
+			stockStore(t, v, runtime.GOARCH)
 			var out bytes.Buffer
 			if code := Main([]string{"artifacts", "bundle"}, nil, &out, &out); code != 0 {
 				t.Fatal(&out)
@@ -96,4 +99,54 @@ func TestArtifactsPrepareForAnEmergency(t *testing.T) {
 			testenv.Check(t, err)
 		})
 	}
+}
+
+// The store has the hosts' binaries, and none for this machine.
+func TestEmergencyBinariesAreOptional(t *testing.T) {
+	other := map[bool]string{true: "arm64", false: "amd64"}[runtime.GOARCH == "amd64"]
+	t.Chdir(t.TempDir())
+	t.Setenv("PATH", "")
+	testenv.WriteFile(t, "cluster.yaml", strings.ReplaceAll(offlineCluster, runtime.GOARCH, other)+
+		"  kubernetes: {version: v1.36.3, flavour: kubeadm}\n  imageRepository: registry.example\n", 0o600)
+	v, err := artifact.Resolve("v1.36.3", nil)
+	testenv.Check(t, err)
+	stockStore(t, v, other)
+	const warning = "warning: undo, history and drill restore will not work offline on " + runtime.GOARCH
+	for args, warns := range map[string]bool{"build": true, "build --arch " + other: false, "bundle": false} {
+		var out bytes.Buffer
+		if code := Main(strings.Fields("artifacts "+args), nil, &out, &out); code != 0 || strings.Contains(out.String(), warning) != warns {
+			t.Errorf("%s exits with %d: %s", args, code, &out)
+		}
+	}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	cmd := artifactsBuild()
+	cmd.SetArgs([]string{})
+	if err := cmd.ExecuteContext(ctx); !errors.Is(err, context.Canceled) {
+		t.Errorf("interrupted: %v", err)
+	}
+
+	var out bytes.Buffer
+	bundle := tar.NewWriter(&out)
+	testenv.Check(t, errors.Join(bundle.WriteHeader(&tar.Header{Name: "store/sha256/" + strings.Repeat("0", 64) + "/etcd"}), bundle.Close()))
+	testenv.WriteFile(t, artifact.BundleName(v, runtime.GOARCH), out.String(), 0o600)
+	out.Reset()
+	if code := Main([]string{"artifacts", "build"}, nil, &out, &out); code == 0 || !strings.Contains(out.String(), "etcd is corrupt") {
+		t.Errorf("a checksum mismatch exits with %d: %s", code, &out)
+	}
+}
+
+func TestPluginImagesAreAnnounced(t *testing.T) {
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	file, _, err := spec.Parse("cluster.yaml", []byte(offlineCluster+"  kubernetes: {version: v1.36.3}\n"))
+	testenv.Check(t, err)
+	v, err := goal.VersionsOf(file)
+	testenv.Check(t, err)
+	var out bytes.Buffer
+	cmd := &cobra.Command{}
+	cmd.SetErr(&out)
+	s := &session{file: file, target: &target{}, arts: goal.Artifacts{Versions: v, PluginImages: []string{"registry.example/cni:v1"}}}
+	s.announceFetch(cmd)
+	testenv.Contains(t, out.String(), "registry.example/cni:v1")
 }

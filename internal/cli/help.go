@@ -25,7 +25,11 @@ func recoveryTopic() *cobra.Command {
 	return &cobra.Command{Use: "recovery", Short: "Choose the right command when something is down or lost",
 		Long: `Pods keep running while the control plane is down, so you have time to be careful.
 Do not reset or reinstall a control plane node, and do not delete etcd's data.
-Add -f FILE to the commands below unless your cluster file is ./cluster.yaml.
+
+The commands below read ./cluster.yaml, or the file that you pass with -f FILE. However,
+backup restore and drill restore --from ignore ./cluster.yaml, and need no cluster file.
+For the others, if you have no cluster file, write one first:
+    quorate adopt --host USER@ADDRESS --output cluster.yaml
 
 First, find out what is wrong. These commands change nothing:
     quorate status
@@ -39,6 +43,8 @@ A namespace or an object was deleted by mistake
 A service is down, certificates have expired, or a host is dead but etcd has quorum
   If the host will not come back, first replace it in the cluster file.
     quorate apply
+  An expired CA blocks apply. Extend it first:
+    quorate rotate ca --extend --restart-pods
 
 etcd has no quorum, but a member's disk has survived
   Bring the failed hosts back if you can, because that loses nothing. Otherwise,
@@ -66,6 +72,7 @@ or restore an unmanaged etcd, and restores hand-written units only onto new host
 Nothing is wrong, and you want to be prepared
   The commands above may have to download or build binaries. Fetch those now and after
   each upgrade, on the machine that you would use. Then rehearse, which changes no host.
+  The rehearsal uses your mirrors and compares with the cluster only if you pass -f.
     quorate artifacts build
-    quorate drill restore --from LOCATION -i KEY`}
+    quorate drill restore --from LOCATION -i KEY -f FILE`}
 }

@@ -46,10 +46,11 @@ func helpOf(t *testing.T, words string) string {
 func TestHelpInAnEmergency(t *testing.T) {
 	const prepare = "quorate artifacts build -f FILE"
 	for words, want := range map[string]string{
-		"":         `(?s)quorate help recovery.*Back up and recover:\n  backup .*\n  etcd +Recover.*Destroy:\n  reset `,
-		"reset":    "destroys an adopted",
-		"recovery": `(?s)deleted.*quorate undo.*has quorum.*quorate apply.*no quorum.*etcd recover.*etcd restore.*gone.*backup restore`,
-		"undo":     prepare, "history": prepare, "drill restore": prepare,
+		"":      `(?s)quorate help recovery.*Back up and recover:\n  backup .*\n  etcd +Recover.*Destroy:\n  reset `,
+		"reset": "(?s)destroys an adopted.*refuses a cluster of hand-written units",
+		"recovery": `(?s)ignore ./cluster.yaml.*quorate adopt.*deleted.*quorate undo.*has quorum.*quorate apply.*rotate ca --extend.*` +
+			`no quorum.*etcd recover.*etcd restore.*gone.*backup restore`,
+		"undo": prepare, "history": prepare, "drill restore": prepare,
 		"etcd recover": prepare, "etcd restore": prepare, "backup restore": prepare,
 	} {
 		if got := helpOf(t, words); !regexp.MustCompile(want).MatchString(got) {
@@ -151,6 +152,17 @@ func TestAnswersAreCommands(t *testing.T) {
 		}
 		if cmd, rest, err := Command().Find(strings.Fields(typed)); err == nil && len(rest) == 0 && cmd.Name() != "lab" {
 			t.Errorf("quorate %s is a command, and is answered with %q", typed, answer)
+		}
+	}
+}
+
+func TestHintsLeadWithTheClosestCommand(t *testing.T) {
+	for want, got := range map[string]string{
+		"`quorate etcd recover": instead("quorate", []string{"recover"}),
+		"`quorate etcd restore": instead("quorate etcd snapshot", []string{"restore"}),
+	} {
+		if !strings.HasPrefix(got, want) {
+			t.Errorf("%q does not begin with %s", got, want)
 		}
 	}
 }

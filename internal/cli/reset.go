@@ -28,6 +28,7 @@ moved to ` + layout.Quorate().Kept + ` on each host. You can run it again after 
 This also destroys an adopted kubeadm cluster, although quorate did not create it: the kubelet
 is disabled, and kubeadm's files and etcd's data are moved away. The container runtime, packages
 and an unmanaged etcd stay. Reset does not undo quorate adopt, and does not repair anything.
+It refuses a cluster of hand-written units.
 
 To remove one host from a running cluster, remove it from the file and apply instead: that
 moves its work elsewhere first.`,

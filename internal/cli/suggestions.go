@@ -24,6 +24,8 @@ const (
 	rewinds = "`quorate undo KIND/NAME` brings back what was deleted, `quorate etcd recover` repairs a lost quorum, and " +
 		"`quorate etcd restore SNAPSHOT` or `quorate backup restore LOCATION` rolls the whole cluster back; to choose, run " +
 		"`quorate help recovery`"
+	recovers  = "`quorate etcd recover` repairs a lost quorum; for other failures, run `quorate help recovery`"
+	restores  = "`quorate etcd restore SNAPSHOT` rolls the whole cluster back; for the alternatives, run `quorate help recovery`"
 	proves    = "`quorate backup verify LOCATION` checks a backup, `quorate drill restore --from LOCATION` rehearses a restore"
 	maintains = "`quorate keep` is the scheduled maintenance that spec.keep turns on; to reboot hosts, " + reboots
 	logs      = "`quorate journal` shows what quorate did; a service's logs are on its host: journalctl -u SERVICE"
@@ -59,7 +61,9 @@ var elsewhere = guesses(map[string]string{
 	fetches:                  "images, pull, download, cache, prefetch, artifacts download, artifacts pull, artifacts images",
 	did:                      "events, audit, log",
 	saves:                    "backup create, backup save, save, snapshot, dump, etcd backup, etcd save, snapshot save",
-	rewinds:                  "restore, recover, rescue, undelete, backup recover, etcd snapshot restore, snapshot restore",
+	rewinds:                  "restore, rescue, undelete, backup recover",
+	recovers:                 "recover",
+	restores:                 "etcd snapshot restore, snapshot restore",
 	logs:                     "logs",
 	edits:                    "config, edit, set, export",
 	lints:                    "lint, fmt, format",

@@ -37,17 +37,22 @@ func Required(target engine.Target) bool {
 
 // Missing lists the artifacts of a target version that the store lacks.
 func Missing(target engine.Target) ([]string, error) {
+	return Fetcher{File: target.File}.Missing(target.Artifacts)
+}
+
+// Missing lists the artifacts that the store lacks for the cluster's hosts.
+func (f Fetcher) Missing(a goal.Artifacts) ([]string, error) {
 	store, err := artifact.OpenStore("")
 	if err != nil {
 		return nil, err
 	}
 	var all []string
-	for _, arch := range target.File.Spec.CPUArchs() {
-		list, err := store.For(target.File.Spec.Artifacts.Source).Missing(target.Artifacts.Versions, arch, goal.Needed(target.File, arch))
+	for _, arch := range f.File.Spec.CPUArchs() {
+		list, err := store.For(f.File.Spec.Artifacts.Source).Missing(a.Versions, arch, f.Needed(arch))
 		if err != nil {
 			return nil, err
 		}
-		for _, name := range slices.Concat(list, store.MissingOfPlugin(arch, pluginImages(target.File, target.Artifacts, arch))) {
+		for _, name := range slices.Concat(list, store.MissingOfPlugin(arch, pluginImages(f.File, a, arch))) {
 			all = append(all, strings.TrimSuffix(name+" for "+arch, " for "+spec.AMD64))
 		}
 	}

@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"runtime"
 	"slices"
@@ -20,7 +21,9 @@ type Selection struct {
 	Archs             []string
 	From              release.Target // the running versions, to include each intermediate version of an upgrade
 	TestImage         bool
-	SkipMetricsServer bool // with AnyCluster
+	SkipMetricsServer bool        // with AnyCluster
+	ThisMachine       bool        // also select the binaries that run on this machine, whatever its architecture
+	Warn              func(error) // receives the failures to fetch binaries that only an emergency needs
 }
 
 // Fetch fetches the selection into the store, from the named kind of source.
@@ -46,11 +49,11 @@ func (s Selection) Fetch(ctx context.Context, store *artifact.Store, source stri
 			files = append(files, slices.DeleteFunc(more, func(f artifact.File) bool { return slices.Contains(files, f) })...)
 		}
 	}
-	if files, err = s.addRecoveryBinaries(ctx, src, files); err != nil {
+	more, err := s.pluginFiles(ctx, v, s.Archs)
+	if err != nil {
 		return nil, err
 	}
-	more, err := s.pluginFiles(ctx, v, s.Archs)
-	return append(files, more...), err
+	return s.addRecoveryBinaries(ctx, src, append(files, more...))
 }
 
 // Checksums returns the upstream projects' checksums for the selection.
@@ -68,8 +71,8 @@ func (s Selection) Checksums(ctx context.Context, v artifact.Versions) (map[stri
 	for _, arch := range s.Archs {
 		_, needed[arch] = s.needed(arch)
 	}
-	for arch, names := range s.recoveryBinaries() {
-		needed[arch] = append(needed[arch], artifact.Needed{Binaries: names})
+	for _, r := range s.recoveryBinaries() {
+		needed[r.arch] = append(needed[r.arch], artifact.Needed{Binaries: r.names})
 	}
 	for arch, sets := range needed {
 		for _, of := range sets {
@@ -114,38 +117,48 @@ func (s Selection) needed(arch string) (binaries []string, sets []artifact.Neede
 	return binaries, sets
 }
 
-// recoveryBinaries returns, by architecture, the binaries for a restore onto new hosts and for the temporary API server of undo, history
-// and drill restore. That server runs on this machine or, with a bundle, on one that is assumed to be like the nodes.
-func (s Selection) recoveryBinaries() map[string][]string {
-	all := map[string][]string{}
+// recoverySet lists the binaries of one architecture that some commands need in an emergency.
+type recoverySet struct {
+	arch, usedBy string
+	names        []string
+}
+
+// recoveryBinaries returns the binaries for a restore onto new hosts and for the temporary API server.
+func (s Selection) recoveryBinaries() (all []recoverySet) {
 	if s.AnyCluster {
-		return all // the binaries of both flavours include them
+		return nil // the binaries of both flavours include them
 	}
+	const local = "undo, history and drill restore"
 	for _, arch := range s.Archs {
+		all = append(all, recoverySet{arch, local, scratch.Binaries})
 		if names := goal.NeededToRestore(s.File, arch).Binaries; slices.Contains(names, "kubelet") {
-			all[arch] = lists.Set(slices.Concat(names, scratch.Binaries))
+			all = append(all, recoverySet{arch, "a restore onto new hosts", names})
 		}
 	}
-	if runtime.GOOS == "linux" && all[runtime.GOARCH] == nil {
-		all[runtime.GOARCH] = scratch.Binaries
+	if s.ThisMachine && runtime.GOOS == "linux" && !slices.Contains(s.Archs, runtime.GOARCH) {
+		all = append(all, recoverySet{runtime.GOARCH, local, scratch.Binaries})
 	}
 	return all
 }
 
-// addRecoveryBinaries fetches those binaries, and adds them to files.
+// addRecoveryBinaries fetches those binaries, and adds them to files. The cluster runs without them, so it only warns if they are
+// unavailable.
 func (s Selection) addRecoveryBinaries(ctx context.Context, src artifact.Source, files []artifact.File) ([]artifact.File, error) {
-	all := s.recoveryBinaries()
-	for _, arch := range slices.Sorted(maps.Keys(all)) {
+	for _, r := range s.recoveryBinaries() {
 		v, err := goal.VersionsOf(s.File)
 		if err != nil {
 			return nil, err
 		}
-		report, done := s.Progress(v, artifact.Parts(all[arch]))
-		more, err := src.Fetch(ctx, v, arch, all[arch], report)
-		if done(); err != nil {
+		report, done := s.Progress(v, artifact.Parts(r.names))
+		more, err := src.Fetch(ctx, v, r.arch, r.names, report)
+		switch done(); {
+		case err == nil:
+			files = lists.Add(files, more...)
+		case ctx.Err() != nil || artifact.IsMismatch(err):
 			return nil, err
+		default:
+			s.Warn(fmt.Errorf("%s will not work offline on %s: %w", r.usedBy, r.arch, err))
 		}
-		files = lists.Add(files, more...)
 	}
 	return files, nil
 }
