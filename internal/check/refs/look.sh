@@ -48,9 +48,9 @@ words() {
 frame "words"
 words | head -n 3000 | gone=$GONE awk '
 	BEGIN { n = split(ENVIRON["gone"], g, " "); for (i = 1; i <= n; i++) gone[g[i]] = 1 }
-	function tell(word, line) {
-		if (word ~ /^(127\.|0\.0\.0\.0)/ || (kind, file, line, word) in told) return
-		told[kind, file, line, word] = 1
+	function report(word, line) {
+		if (word ~ /^(127\.|0\.0\.0\.0)/ || (kind, file, line, word) in reported) return
+		reported[kind, file, line, word] = 1
 		if (++count > 2000) { print "more"; exit }
 		printf "%s\t%d\t%s\t%s\n", kind, line, word, file
 	}
@@ -64,9 +64,9 @@ words | head -n 3000 | gone=$GONE awk '
 			while (match(l, /\[[0-9A-Fa-f:.]+\](:[0-9]+)?|[A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]+)?/)) {
 				w = substr(l, RSTART, RLENGTH); l = substr(l, RSTART + RLENGTH)
 				if (w !~ /:/ && l ~ /^\/[0-9]/ && l !~ /^\/(32|128)([^0-9]|$)/) continue # a network
-				if (w ~ /^\[/ || w ~ /^[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+(:[0-9]+)?$/) { tell(w, line); continue }
+				if (w ~ /^\[/ || w ~ /^[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+(:[0-9]+)?$/) { report(w, line); continue }
 				name = tolower(w); sub(/:.*/, "", name); short = name; sub(/\..*/, "", short)
-				if (name in gone || short in gone) tell(w, line)
+				if (name in gone || short in gone) report(w, line)
 			}
 		}
 		close(file)

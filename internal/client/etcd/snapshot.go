@@ -84,7 +84,7 @@ func SaveSnapshot(ctx context.Context, h host.Host, at layout.Layout) (Snapshot,
 
 // CanSave returns an error if a host cannot save snapshots, because an adopted etcd may have been installed without its tools.
 func CanSave(ctx context.Context, h host.Host, at layout.Layout) error {
-	_, err := snapshots(ctx, h, at, "check whether an etcd snapshot can be saved", "", "able")
+	_, err := snapshots(ctx, h, at, "check whether an etcd snapshot can be saved", "", "require_etcdctl")
 	return err
 }
 

@@ -9,7 +9,7 @@ shift
 
 # place PROGRAM: where one of etcd's tools is. Where others have installed etcd, they are in its container, beside it, brought by quorate,
 # or on the path, and etcdutl may be nowhere.
-place() {
+find_tool() {
 	for d in $AT_BIN $beside $AT_TOOLS; do [ ! -x "$d/$1" ] || { echo "$d/$1"; return; }; done
 	command -v "$1"
 }
@@ -17,7 +17,7 @@ beside=
 [ -x $AT_BIN/etcdutl ] || for p in $(own_pids etcd); do
 	d=$(readlink "/proc/$p/exe") && beside="$beside /proc/$p/root${d%/*} /proc/$p/root/usr/local/bin"
 done
-ctl=$(place etcdctl) utl=$(place etcdutl)
+ctl=$(find_tool etcdctl) utl=$(find_tool etcdutl)
 
 # The reading must not be in etcd's way.
 gently() {
@@ -27,16 +27,16 @@ gently() {
 # sound prints what etcdutl knows of a file, or says on stderr why it is none.
 # etcd ends a snapshot with the SHA-256 of what stands before; etcdutl reads
 # the database, but not that sum. Before etcd 3.5 etcdctl did that; where neither can, the sum suffices.
-sound() {
+verify() {
 	[ -f "$1" ] || { echo "there is no such file" >&2; return 1; }
 	n=$(stat -L -c %s -- "$1") || return 1
 	if [ $((n % 512)) -ne 32 ]; then
 		echo "it has no trailing checksum: it is truncated, or is not a snapshot taken from etcd" >&2
 		return 1
 	fi
-	is=$(gently head -c $((n - 32)) -- "$1" | sha256sum | cut -c 1-64) || return 1
-	wants=$(tail -c 32 -- "$1" | od -An -v -tx1 | tr -d ' \n') || return 1
-	[ "$is" = "$wants" ] || { echo "it does not match its checksum: it was modified or corrupted after it was taken" >&2; return 1; }
+	actual=$(gently head -c $((n - 32)) -- "$1" | sha256sum | cut -c 1-64) || return 1
+	expected=$(tail -c 32 -- "$1" | od -An -v -tx1 | tr -d ' \n') || return 1
+	[ "$actual" = "$expected" ] || { echo "it does not match its checksum: it was modified or corrupted after it was taken" >&2; return 1; }
 	if ! "$utl" version >/dev/null 2>&1; then # one that does not run says nothing about the file
 		out=$(gently env ETCDCTL_API=3 "$ctl" snapshot status "$1" -w json 2>/dev/null | grep '^{.*"totalKey"' | tail -n 1)
 		echo "${out:-{\}}"
@@ -50,17 +50,17 @@ sound() {
 }
 
 # tell FILE VERDICT TEXT
-tell() {
+report() {
 	keys=no
 	[ -f "$1.keys.tar" ] && keys=yes
 	printf '%s %s %s %s\n%s\n' "$(stat -L -c '%s %Y' -- "$1" 2>/dev/null || echo 0 0)" $keys "$2" "$1" "$(printf '%s' "$3" | tr '\n' ' ')"
 }
 
 check() {
-	if says=$(sound "$1" 2>&1); then tell "$1" ok "$says"; else tell "$1" bad "$says"; fi
+	if output=$(verify "$1" 2>&1); then report "$1" ok "$output"; else report "$1" bad "$output"; fi
 }
 
-able() { [ -n "$ctl" ] || { echo "etcdctl was not found next to etcd or on the PATH; install it the same way as etcd" >&2; exit 1; }; }
+require_etcdctl() { [ -n "$ctl" ] || { echo "etcdctl was not found next to etcd or on the PATH; install it the same way as etcd" >&2; exit 1; }; }
 
 # paced FILE COMMAND... pauses the command five times a second to flush what it has written to FILE. Flushing a whole database at once
 # would block the fsyncs of etcd's log on the same disk for seconds.
@@ -77,7 +77,7 @@ paced() {
 
 # save DIR KEEP SPARE(KiB)
 save() {
-	able
+	require_etcdctl
 	(umask 022 && mkdir -p -- "${1%/*}") && mkdir -p -- "$1" || exit 1
 	rm -f -- "$1"/[0-9]*T[0-9]*Z*.db.part # of one that was cut short: only one runs at a time
 	# On etcd's own disk it must leave etcd room to write.
@@ -97,10 +97,10 @@ save() {
 		printf '%s\n' "$err" | grep -v '^{' | sed 's/^Error: //' | grep . >&2 || echo "etcdctl failed without an error message" >&2
 		exit 1
 	fi
-	says=$(sound "$f") || exit 1
+	output=$(verify "$f") || exit 1
 	sync -- "$f" "$1" || exit 1
 	trap - EXIT
-	tell "$f" ok "$says"
+	report "$f" ok "$output"
 	# Only what bears our names is rotated.
 	ls -1t -- "$1"/[0-9]*T[0-9]*Z*.db | tail -n +$(($2 + 1)) | while IFS= read -r old; do rm -f -- "$old" "$old.keys.tar"; done
 }
@@ -109,7 +109,7 @@ save() {
 list() {
 	for f in "$1"/*.db; do
 		[ -f "$f" ] || continue
-		if [ "$2" = yes ]; then check "$f"; else tell "$f" unread -; fi
+		if [ "$2" = yes ]; then check "$f"; else report "$f" unread -; fi
 	done
 }
 

@@ -19,7 +19,7 @@ case $state in
 inactive | failed | unknown)
 	tools=$AT_BIN
 	[ -x "$tools/etcdutl" ] || tools=$AT_TOOLS
-	if says=$(timeout 120 "$tools/etcdutl" snapshot status $d/snap/db -w json 2>&1); then echo "status $(echo "$says" | tail -n 1)"; else echo "broken $(echo "$says" | grep -v '^{' | tail -n 1)"; fi
+	if output=$(timeout 120 "$tools/etcdutl" snapshot status $d/snap/db -w json 2>&1); then echo "status $(echo "$output" | tail -n 1)"; else echo "broken $(echo "$output" | grep -v '^{' | tail -n 1)"; fi
 	;;
 *)
 	echo "running $state"

@@ -2,7 +2,7 @@
 
 # own_way PATH...: no folder on the way is a link that somebody else than root made. One of root's is the
 # administrator's, who may have moved a folder to another disk.
-own_way() {
+check_links() {
 	for w; do
 		while [ -n "$w" ] && [ "$w" != / ]; do
 			if [ -L "$w" ]; then
@@ -17,7 +17,7 @@ own_way() {
 }
 
 # plain FILE...: what is no file of its own gives way to one: links, pipes, devices. Where they lead is left alone.
-plain() {
+remove_special() {
 	for w; do
 		if [ -L "$w" ] || { [ -e "$w" ] && [ ! -f "$w" ] && [ ! -d "$w" ]; }; then rm -f -- "$w" || die "$w: cannot be removed"; fi
 	done

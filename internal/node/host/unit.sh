@@ -14,8 +14,8 @@ die() {
 	echo "$1" >&2
 	exit 1
 }
-own_way "$2"
-plain "$base"
+check_links "$2"
+remove_special "$base"
 mkdir -p -- "$base" && dir=$(mktemp -d "$base/run.XXXXXX") || exit 1
 # What earlier runs left that nobody read: ended an hour ago.
 for d in "$base"/run.*; do

@@ -39,7 +39,7 @@ func (h *sshHost) Upload(ctx context.Context, from Blob, path string) (int64, er
 		return fail(fmt.Errorf("%s no longer has %d bytes: fetch it again (%v)", from.Path, from.Size, err))
 	}
 	mode, owner := fmt.Sprintf("%04o", File{Mode: from.Mode}.Perm()), quote(File{Owner: h.cfg.test.owner}.owner())
-	there, err := h.script(ctx, what, Safe+uploadScript+fmt.Sprintf("frame there; look %s %d %s %s %s; frame_end\n",
+	there, err := h.script(ctx, what, Safe+uploadScript+fmt.Sprintf("frame there; upload_state %s %d %s %s %s; frame_end\n",
 		quote(path), from.Size, quote(from.SHA256), mode, owner), nil, nil)
 	if err != nil {
 		return 0, err
@@ -62,7 +62,7 @@ func (h *sshHost) Upload(ctx context.Context, from Blob, path string) (int64, er
 	packed := pack(&watched{f, start, func(done int64) { Progressed(ctx); ReportProgress(ctx, done, from.Size) }}, answer[0])
 	defer packed.Close()
 	sent := &counter{Reader: packed}
-	_, err = h.script(ctx, what, Safe+uploadScript+fmt.Sprintf("frame taken; take %s %s %s %s %s %s; frame_end\n",
+	_, err = h.script(ctx, what, Safe+uploadScript+fmt.Sprintf("frame taken; receive %s %s %s %s %s %s; frame_end\n",
 		quote(path), fresh, quote(from.SHA256), mode, owner, answer[0]), sent, &talk{frames: NewFrames(), stream: true})
 	var exit *ExitError
 	switch {

@@ -9,7 +9,7 @@ die() {
 
 # alone FILE: what unpacks for a connection that broke may still write into it, also once it has its final name.
 # It holds a lock; if it does not end soon it keeps its file, and a new one is begun.
-alone() {
+await_writer() {
 	command -v flock >/dev/null && [ -f "$1" ] || return 0
 	exec 8>>"$1" || exit 1
 	flock -w 3 8 || rm -f -- "$1" || exit 1
@@ -17,10 +17,10 @@ alone() {
 
 # look path size sha256 mode: prints "done", or the unpacker and, when there is
 # one, the size and digest of what an earlier try left.
-look() {
-	own_way "${1%/*}"
-	plain "$1" "$1.partial"
-	alone "$1.partial"
+upload_state() {
+	check_links "${1%/*}"
+	remove_special "$1" "$1.partial"
+	await_writer "$1.partial"
 	if [ -f "$1" ] && [ "$(wc -c <"$1")" -eq "$2" ]; then
 		sum=$(sha256sum <"$1") || exit 1
 		if [ "${sum%% *}" = "$3" ]; then
@@ -41,18 +41,18 @@ look() {
 }
 
 # take path from-start sha256 mode owner unpacker: stdin is the rest, packed.
-take() {
+receive() {
 	dir=${1%/*}
-	own_way "$dir"
-	plain "$1.partial"
+	check_links "$dir"
+	remove_special "$1.partial"
 	(umask 022 && mkdir -p -- "${dir:-/}") || exit 1
 	[ "$2" = no ] || rm -f -- "$1.partial"
 	exec 7>>"$1.partial" || exit 1
 	! command -v flock >/dev/null || flock -n 7 || { echo "$1: another process is uploading it" >&2 && exit 1; }
-	if ! said=$("$6" -dcq 2>&1 >&7); then
+	if ! output=$("$6" -dcq 2>&1 >&7); then
 		# A full disk must not stay full; anything else can be resumed.
-		case $said in *"No space left"*) rm -f -- "$1.partial" ;; esac
-		echo "$said" >&2
+		case $output in *"No space left"*) rm -f -- "$1.partial" ;; esac
+		echo "$output" >&2
 		exit 1
 	fi
 	sum=$(sha256sum <"$1.partial") || exit 1

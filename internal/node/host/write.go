@@ -21,8 +21,8 @@ import (
 //go:embed write.sh
 var writeScript string
 
-// Safe defines the shell functions `own_way PATH` and `plain FILE`, the safety checks of scripts that write files on a host. It needs a
-// function named die.
+// Safe defines the shell functions `check_links PATH` and `remove_special FILE`, the safety checks of scripts that write files on a host.
+// It needs a function named die.
 //
 //go:embed safe.sh
 var Safe string
@@ -81,7 +81,7 @@ func writeCalls(files []File, root string) string {
 	b.WriteString(Safe + writeScript)
 	paths := lists.Map(files, func(f File) string { return f.Path })
 	all := quoteAll(paths)
-	fmt.Fprintf(&b, "all() { \"$@\" %s; }\ntrap finish EXIT\nlock %s\nall have\n", all, quote(root+folders.Run))
+	fmt.Fprintf(&b, "all() { \"$@\" %s; }\ntrap finish EXIT\nlock %s\nall read_existing\n", all, quote(root+folders.Run))
 	var sent strings.Builder
 	for _, f := range files {
 		parents := "022"
@@ -92,19 +92,20 @@ func writeCalls(files []File, root string) string {
 		fmt.Fprintf(&b, "stage %04o %s %s %d %x %s\n", f.Perm(), quote(f.owner()), parents, len(f.Content), sum, quote(f.Path))
 		fmt.Fprintf(&sent, " %x %s", sum, quote(f.Path))
 	}
-	fmt.Fprintf(&b, "arrived%s\nframe kept\n", sent.String())
+	fmt.Fprintf(&b, "verify_staged%s\nframe kept\n", sent.String())
 	for _, f := range files {
 		if f.NoBackup {
 			b.WriteString("echo\n")
 		} else {
-			fmt.Fprintf(&b, "keep %s %s\n", quote(root+folders.Kept), quote(f.Path))
+			fmt.Fprintf(&b, "back_up %s %s\n", quote(root+folders.Kept), quote(f.Path))
 		}
 	}
 	b.WriteString("all flush\n")
 	for _, f := range files {
 		fmt.Fprintf(&b, "place %04o %s %s\n", f.Perm(), quote(f.owner()), quote(f.Path))
 	}
-	fmt.Fprintf(&b, "all settle\n%sprune_kept %s %d %d >&2 || true\nframe_end\n", pruneScript, quote(root+folders.Kept), keptDays, keptCopies)
+	fmt.Fprintf(&b, "all sync_dirs\n%sprune_kept %s %d %d >&2 || true\nframe_end\n", pruneScript, quote(root+folders.Kept),
+		keptDays, keptCopies)
 	return b.String()
 }
 

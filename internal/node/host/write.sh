@@ -34,31 +34,31 @@ finish() {
 rm_tmp() {
 	for f; do
 		tmp_of "$f"
-		away "$tmp"
+		remove "$tmp"
 	done
 }
 
-away() {
+remove() {
 	if [ -e "$1" ] || [ -L "$1" ]; then rm -f -- "$1"; fi
 }
 
 # folder path: makes it with its parents.
-folder() {
+make_dir() {
 	[ -d "$1" ] || mkdir -p -- "$1" || die "$1: cannot create the directory"
 }
 
 # lock rundir: one writer a host at a time, where flock is installed.
 lock() {
 	command -v flock >/dev/null || return 0
-	own_way "$1"
-	plain "$1/write.lock"
-	folder "$1"
+	check_links "$1"
+	remove_special "$1/write.lock"
+	make_dir "$1"
 	exec 9>"$1/write.lock" || die "$1: cannot be written"
 	flock -w 30 9 || die "another operator has been writing files for 30 s: see who holds $1/write.lock"
 }
 
 # have path...: what is there of it, in lines of sha256sum and stat.
-have() {
+read_existing() {
 	n=$#
 	while [ $n -gt 0 ]; do
 		[ ! -f "$1" ] || [ -L "$1" ] || set -- "$@" "$1"
@@ -71,24 +71,24 @@ have() {
 }
 
 # among lines line
-among() {
+has_line() {
 	case $NL$1$NL in *"$NL$2$NL"*) ;; *) return 1 ;; esac
 }
 
 # stage mode owner parent-umask size sha256 path
 stage() {
 	tmp_of "$6"
-	own_way "$dir"
-	away "$tmp"
+	check_links "$dir"
+	remove "$tmp"
 	if [ ! -L "$6" ] && [ -e "$6" ]; then # a link is replaced, whatever it leads to
 		[ ! -d "$6" ] || die "$6: is a directory"
 		[ -f "$6" ] || die "$6: is not a regular file; check what it is for, and remove it"
-		if among "$sums" "$5  $6"; then
+		if has_line "$sums" "$5  $6"; then
 			head -c "$4" >/dev/null
 			return
 		fi
 	fi
-	[ -d "$dir" ] || (umask "$3" && folder "$dir") || exit 1
+	[ -d "$dir" ] || (umask "$3" && make_dir "$dir") || exit 1
 	[ "$1" != 0644 ] || umask 022
 	set -C
 	head -c "$4" >"$tmp" || die "$6: new content cannot be written"
@@ -100,7 +100,7 @@ stage() {
 }
 
 # arrived sha256 path ...: what was staged is what was sent.
-arrived() {
+verify_staged() {
 	n=$(($# / 2)) want=
 	while [ $n -gt 0 ]; do
 		tmp_of "$2"
@@ -121,22 +121,22 @@ arrived() {
 }
 
 # keep kept-root path: prints where the old file was kept, or an empty line.
-keep() {
+back_up() {
 	tmp_of "$2"
 	if [ ! -e "$tmp" ] || [ ! -f "$2" ]; then # of a link to a device there is nothing to keep
 		echo
 		return
 	fi
-	[ -n "$K" ] || { own_way "$1" && keep_dir "$1"; }
-	folder "$K${2%/*}"
+	[ -n "$K" ] || { check_links "$1" && make_backup_dir "$1"; }
+	make_dir "$K${2%/*}"
 	cp -p -- "$2" "$K$2" || die "$2: the old file cannot be backed up in $K"
 	echo "$K$2"
 }
 
 # keep_dir kept-root: sets K to a new folder named for the time.
-keep_dir() {
-	(umask 022 && folder "${1%/*}") || exit 1 # services find their programs below it
-	folder "$1"
+make_backup_dir() {
+	(umask 022 && make_dir "${1%/*}") || exit 1 # services find their programs below it
+	make_dir "$1"
 	at=$1/$(date -u +%Y%m%dT%H%M%SZ) n=1 K=$1/none
 	new=$at
 	while ! mkdir -- "$new" 2>/dev/null; do
@@ -164,7 +164,7 @@ place() {
 	tmp_of "$3"
 	if [ ! -e "$tmp" ]; then
 		# Not without need: by its ctime it is told who has read the file.
-		among "$modes" "$1 $2 $3" || { chown -- "$2" "$3" && chmod -- "$1" "$3"; } || die "$3: owner $2, mode $1 cannot be set"
+		has_line "$modes" "$1 $2 $3" || { chown -- "$2" "$3" && chmod -- "$1" "$3"; } || die "$3: owner $2, mode $1 cannot be set"
 	elif mv -fT -- "$tmp" "$3"; then
 		placed=$((placed + 1))
 	else
@@ -173,7 +173,7 @@ place() {
 }
 
 # settle path...: the renames are on disk too.
-settle() {
+sync_dirs() {
 	n=$#
 	while [ $n -gt 0 ]; do
 		tmp_of "$1"

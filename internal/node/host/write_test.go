@@ -269,7 +269,7 @@ func TestOwnWay(t *testing.T) {
 	}
 	try := func() string {
 		out, _ := exec.Command("sh", "-c", `die() { echo "$1"; exit 1; }
-`+Safe+`own_way "$1" && echo fine`, "sh", dir+"/link/a/b").CombinedOutput()
+`+Safe+`check_links "$1" && echo fine`, "sh", dir+"/link/a/b").CombinedOutput()
 		return strings.TrimSpace(string(out))
 	}
 	if got := try(); got != "fine" {

@@ -5,38 +5,38 @@
 # no part: what runs here is asked here.
 NL='
 '
-asked= options=
-ask() {
-	options="$options${asked:+next$NL}silent${NL}insecure${NL}noproxy = \"*\"${NL}max-time = $2${NL}write-out = \"\\n$quorate_mark\\n\"${NL}url = \"$3\"$NL"
+requested= options=
+request() {
+	options="$options${requested:+next$NL}silent${NL}insecure${NL}noproxy = \"*\"${NL}max-time = $2${NL}write-out = \"\\n$quorate_mark\\n\"${NL}url = \"$3\"$NL"
 	[ $# -lt 5 ] || options="${options}cert = \"$4\"${NL}key = \"$5\"$NL"
-	asked="$asked $1"
+	requested="$requested $1"
 }
-ask_named() {
+request_named() {
 	[ -f "$3" ] || return 0
-	options="$options${asked:+next$NL}silent${NL}noproxy = \"*\"${NL}max-time = $2${NL}cacert = \"$3\"${NL}connect-to = \"::$4\"${NL}output = \"/dev/null\"${NL}"
+	options="$options${requested:+next$NL}silent${NL}noproxy = \"*\"${NL}max-time = $2${NL}cacert = \"$3\"${NL}connect-to = \"::$4\"${NL}output = \"/dev/null\"${NL}"
 	options="${options}write-out = \"%{http_code}\\n$quorate_mark\\n\"${NL}url = \"$5\"$NL"
-	asked="$asked $1"
+	requested="$requested $1"
 }
-ask_all() {
-	[ -n "$asked" ] || return 0
-	answers=$(curl -q -K - 2>/dev/null <<END
+send_requests() {
+	[ -n "$requested" ] || return 0
+	responses=$(curl -q -K - 2>/dev/null <<END
 $options
 END
 	)
-	i=1 said1=
+	i=1 response1=
 	while IFS= read -r l; do
 		case $l in
-		"$quorate_mark") i=$((i + 1)); eval "said$i=" ;;
-		*) eval "said$i=\"\${said$i}\$l\$NL\"" ;;
+		"$quorate_mark") i=$((i + 1)); eval "response$i=" ;;
+		*) eval "response$i=\"\${response$i}\$l\$NL\"" ;;
 		esac
 	done <<END
-$answers
+$responses
 END
 }
-said() {
+response() {
 	i=0
-	for a in $asked; do
+	for a in $requested; do
 		i=$((i + 1))
-		[ "$a" != "$1" ] || eval "printf '%s' \"\$said$i\""
+		[ "$a" != "$1" ] || eval "printf '%s' \"\$response$i\""
 	done
 }

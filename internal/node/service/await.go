@@ -30,7 +30,7 @@ func Await(ctx context.Context, h host.Host, at layout.Layout, started []Watch, 
 	if len(urls)+len(names) == 0 {
 		return nil
 	}
-	text := fmt.Sprintf("%sSECONDS_MOST=%d YOUNG=%s NAMES='%s'\nURLS=\"%s\"\n%s", Where(at), int(most.Seconds()), young,
+	text := fmt.Sprintf("%sWAIT_SECONDS=%d YOUNG=%s NAMES='%s'\nURLS=\"%s\"\n%s", Where(at), int(most.Seconds()), young,
 		strings.Join(names, " "), strings.Join(urls, " "), awaitText)
 	_, err := sh(ctx, h, "wait for services to start", at.Script(text))
 	return err

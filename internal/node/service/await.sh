@@ -1,6 +1,6 @@
-# Waits until $NAMES run and $URLS answer well, for $SECONDS_MOST at most. What does not tell when it is ready ($YOUNG) has lived for
+# Waits until $NAMES run and $URLS answer well, for $WAIT_SECONDS at most. What does not tell when it is ready ($YOUNG) has lived for
 # a second then.
-n=$((SECONDS_MOST * 2))
+n=$((WAIT_SECONDS * 2))
 while [ $n -gt 0 ]; do
 	n=$((n - 1)) waits=
 	for p in $NAMES; do [ -n "$waits" ] || pidof "$p" >/dev/null || waits=yes; done

@@ -60,7 +60,7 @@ type Watch struct {
 	Drains bool
 	// Stamp is a command that prints the stamp of the active configuration, for a component that reloads its files or has no process.
 	Stamp string
-	// Requests are sent to it while it runs. The shell commands `said NAME.1`, `said NAME.2` and so on print the responses.
+	// Requests are sent to it while it runs. The shell commands `response NAME.1`, `response NAME.2` and so on print the responses.
 	Requests []Request
 }
 
@@ -120,25 +120,25 @@ func young(since time.Duration, restarts int) bool {
 }
 
 // ProbeScript returns the part of the probe that inspects services. It needs host.Frames.Shell, the layout's variables and those from
-// ProbeVars. more is shell code that may call ask_named; see ask.sh.
+// ProbeVars. more is shell code that may call request_named; see ask.sh.
 //
-// Code that follows it may use the shell functions `is_up NAME`, `is_active NAME` (up and ready), `recent_log NAME`, `said NAME.N` (see
-// Watch.Requests) and `unit_file UNIT`, and $cmdlines, the list of the services' command line files in /proc.
+// Code that follows it may use the shell functions `is_up NAME`, `is_active NAME` (up and ready), `recent_log NAME`, `response NAME.N`
+// (see Watch.Requests) and `unit_file UNIT`, and $cmdlines, the list of the services' command line files in /proc.
 func ProbeScript(watched []Watch, more string) string {
 	var names []string
 	var asks, stamps strings.Builder
 	for _, w := range watched {
 		names = append(names, w.Name)
 		for i, a := range w.Requests {
-			fmt.Fprintf(&asks, "! is_up %[1]s || ask %[1]s.%[2]d %[3]d \"%[4]s\" %[5]s %[6]s\n", w.Name, i+1, a.Seconds, a.URL, a.Client.Cert,
-				a.Client.Key)
+			fmt.Fprintf(&asks, "! is_up %[1]s || request %[1]s.%[2]d %[3]d \"%[4]s\" %[5]s %[6]s\n", w.Name, i+1, a.Seconds, a.URL,
+				a.Client.Cert, a.Client.Key)
 		}
 		if w.Stamp != "" {
 			fmt.Fprintf(&stamps, "frame \"stamp %[1]s\"; is_up %[1]s && %[2]s\n", w.Name, w.Stamp)
 		}
 	}
 	return "SERVICES='" + strings.Join(names, " ") + "'\n" + Workloads + systemdProbe + staticPodProbe + foundProbe + readStamps +
-		askProbe + asks.String() + more + "\nask_all\n" + stamps.String()
+		askProbe + asks.String() + more + "\nsend_requests\n" + stamps.String()
 }
 
 // ProbeVars returns the probe's variables that depend on a host's desired services: which are static pods, which are adopted, and which

@@ -156,8 +156,9 @@ func TestAsksWithoutProxy(t *testing.T) {
 	ca := filepath.Join(t.TempDir(), "ca.crt")
 	testenv.WriteFile(t, ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600)
 	at := server.Listener.Addr().String()
-	text := askProbe + "\nask r 10 https://" + at + "/readyz\nask_named name 10 " + ca + " " + at + " https://example.com/\nask_all\n" +
-		`echo "$(said r) $(said name)"`
+	text := askProbe + "\nrequest r 10 https://" + at + "/readyz\nrequest_named name 10 " + ca + " " + at +
+		" https://example.com/\nsend_requests\n" +
+		`echo "$(response r) $(response name)"`
 	for _, env := range [][]string{nil, {"https_proxy=" + proxy}, {"https_proxy=" + proxy, "no_proxy=192.0.2.11"}, {"ALL_PROXY=" + proxy}} {
 		cmd := exec.Command("sh", "-c", text)
 		cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "quorate_mark=MARK"}, env...)

@@ -1,5 +1,5 @@
 # Which of $SERVICES the kubelet runs as static pods. Only where there is a manifest, or one is wanted ($PODS).
-pods= ask= argvs= names= bundles=
+pods= unsettled= argvs= names= bundles=
 for n in $SERVICES; do
 	names="$names${names:+|}$n"
 	[ ! -e "$AT_MANIFESTS/$n.yaml" ] || pods="$pods $n"
@@ -44,14 +44,14 @@ if [ -n "$pods$PODS" ]; then
 	# How often it was begun matters only while it is young, or away.
 	for n in $pods; do
 		l=${began##* $n=}
-		case $began in *" $n="*) [ $((${uptime%.*} - ${l%% *} / 100)) -ge 15 ] || ask="$ask $n" ;; *) ask="$ask $n" ;; esac
+		case $began in *" $n="*) [ $((${uptime%.*} - ${l%% *} / 100)) -ge 15 ] || unsettled="$unsettled $n" ;; *) unsettled="$unsettled $n" ;; esac
 	done
 fi
 frame "argv"; [ -z "$argvs" ] || grep -zHs '' $argvs | tr '\0' '\n'
 # The images that run: a manifest says only which one is to run.
 frame "podimages"; [ -z "$bundles" ] || grep -ohs '"io.kubernetes.cri.image-name":"[^"@]*"' $bundles
 frame "containers"
-if [ -n "$ask" ] && is_active $UNIT_CONTAINERD; then
+if [ -n "$unsettled" ] && is_active $UNIT_CONTAINERD; then
 	timeout 5 $AT_BIN/crictl -r unix://$AT_CONTAINERD_SOCKET ps -a -o json --label io.kubernetes.pod.namespace=kube-system 2>/dev/null
 fi
 frame "ctimes"; [ -n "$ONCE" ] && stat -c '%Z %n' $ONCE 2>/dev/null

@@ -7,9 +7,9 @@ stop_services() {
 	forget_pods "$@" || return 1
 	for n; do
 		if [ -e "$AT_MANIFESTS/$n.yaml" ]; then
-			keep_manifest "$n" && end_pods "$n" || return 1
+			move_manifest_aside "$n" && remove_pods "$n" || return 1
 		elif no_unit "$n"; then
-			end_pods "$n" || return 1 # its manifest was moved by a run that was cut short
+			remove_pods "$n" || return 1 # its manifest was moved by a run that was cut short
 		else
 			[ "$n" != "$UNIT_API_SERVER" ] || systemctl kill -s KILL "$n.service" || true
 			units="$units $n.service"
@@ -18,7 +18,7 @@ stop_services() {
 	[ -z "$units" ] || systemctl stop $units
 }
 
-keep_manifest() {
+move_manifest_aside() {
 	mkdir -p -m 700 "$AT_KEPT" && mkdir -p "$k$AT_MANIFESTS" "$AT_STOPPED" &&
 		ln -sfn "$k$AT_MANIFESTS/$1.yaml" "$AT_STOPPED/$1.yaml" && mv "$AT_MANIFESTS/$1.yaml" "$k$AT_MANIFESTS/"
 }
@@ -30,7 +30,7 @@ forget_pods() {
 	read -r booted _ </proc/uptime
 	[ -n "$crictl" ] && [ "${began:-0}" != 0 ] && [ $((${booted%.*} - began / 1000000)) -lt 60 ] || return 0
 	moved=
-	for n; do [ ! -e "$AT_MANIFESTS/$n.yaml" ] || { keep_manifest "$n" && moved=yes; } || return 1; done
+	for n; do [ ! -e "$AT_MANIFESTS/$n.yaml" ] || { move_manifest_aside "$n" && moved=yes; } || return 1; done
 	[ -z "$moved" ] || systemctl try-restart "$UNIT_KUBELET.service"
 }
 
@@ -51,7 +51,7 @@ static_pods() {
 
 # end_pods NAME: removes the static pods of a manifest that is gone. The kubelet
 # does the same meanwhile, so that one may be gone when its turn comes.
-end_pods() {
+remove_pods() {
 	tries=0
 	if [ -z "$crictl" ]; then # its kubelet ends them alone
 		while own_pids "$1" >/dev/null; do
@@ -62,10 +62,10 @@ end_pods() {
 		return 0
 	fi
 	while pods=$(static_pods "$1") || return 1 && [ -n "$pods" ]; do
-		if said=$(runtime stopp $pods 2>&1 && runtime rmp -f $pods 2>&1); then continue; fi
+		if output=$(runtime stopp $pods 2>&1 && runtime rmp -f $pods 2>&1); then continue; fi
 		tries=$((tries + 1))
 		if [ $tries -gt 20 ]; then
-			echo "$said" >&2
+			echo "$output" >&2
 			return 1
 		fi
 		sleep 1

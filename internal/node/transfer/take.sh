@@ -8,8 +8,8 @@ shift
 for f; do
 	sum=${f%% *} f=${f#* }
 	mode=${f%% *} f=${f#* }
-	own_way "${f%/*}"
-	plain "$f" "$f.handed"
+	check_links "${f%/*}"
+	remove_special "$f" "$f.handed"
 	(umask 022 && mkdir -p -- "${f%/*}") || exit 1
 	rm -f -- "$f.handed"
 	until printf 'url = "http://%s/%s/%d"\n' "$from" "$SECRET" $n |

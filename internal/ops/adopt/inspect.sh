@@ -1,6 +1,6 @@
 # Prints what runs on a host. Read-only: it writes nothing and runs none of the cluster's binaries.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-PROGRAMS='kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy etcd containerd crio dockerd cri-dockerd nginx haproxy keepalived kube-vip'
+BINARIES='kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy etcd containerd crio dockerd cri-dockerd nginx haproxy keepalived kube-vip'
 frame "arch"; uname -m
 frame "hostname"; cat /proc/sys/kernel/hostname
 frame "os"; sed -n 's/^PRETTY_NAME=//p' /etc/os-release
@@ -10,13 +10,13 @@ frame "marker"; cat $AT_MARKER 2>/dev/null
 frame "hosts"; cat /etc/hosts 2>/dev/null
 # One line per process: name, cgroup, arguments in base64 and, for etcd, its ETCD_* variables in base64.
 frame "processes"
-for f in $(grep -zlsE "^(.*/)?($(echo $PROGRAMS | tr ' ' '|'))$|^nginx: master " /proc/[0-9]*/cmdline); do
+for f in $(grep -zlsE "^(.*/)?($(echo $BINARIES | tr ' ' '|'))$|^nginx: master " /proc/[0-9]*/cmdline); do
 	IFS= read -r n 2>/dev/null <<END
 $(tr '\0' '\n' <"$f" 2>/dev/null)
 END
 	case $n in "nginx: master "*) n=nginx ;; esac
 	n=${n##*/} p=${f%/cmdline} e=
-	case " $PROGRAMS " in *" $n "*) ;; *) continue ;; esac
+	case " $BINARIES " in *" $n "*) ;; *) continue ;; esac
 	! is_workload "${p#/proc/}" "$n" || continue
 	g=$(sed -nE '/^(0::|[0-9]+:name=systemd:)/{s///p;q}' "$p/cgroup" 2>/dev/null)
 	[ "$n" != etcd ] || e=$(grep -zs '^ETCD_' "$p/environ" | base64 -w 0)

@@ -19,7 +19,7 @@ pids() {
 signal() { for p in $(pids); do kill "-$1" "$p" 2>/dev/null || true; done; }
 
 # files_up_to sets how far the service can write into files. Its own user may always do that.
-files_up_to() {
+limit_file_size() {
 	for p in $(pids); do
 		setpriv --reuid "$(stat -c %u "/proc/$p")" --regid "$(stat -c %g "/proc/$p")" --clear-groups prlimit --pid "$p" "--fsize=$1:" ||
 			prlimit --pid "$p" "--fsize=$1:" || [ ! -e "/proc/$p" ] || return
@@ -59,7 +59,7 @@ drop() {
 # set_clock counts from the boot, so that it can be repeated.
 set_clock() { date -s "@$(awk -v boot="$(cat boot)" -v by="$1" '{printf "%.2f", boot + $1 + by}' /proc/uptime)" >/dev/null; }
 
-begin() {
+inject() {
 	if [ -n "$PODS" ]; then
 		echo coredns >name; echo "$PODS" | tr ' -' '\n.' >group
 	elif [ -n "$PID" ]; then
@@ -74,7 +74,7 @@ begin() {
 	kill | crash) signal KILL ;;
 	hang) signal STOP ;;
 	cut | partition) drop ;;
-	disk-full) files_up_to 0 ;;
+	disk-full) limit_file_size 0 ;;
 	disk-slow)
 		of=$(sed 's,.*/,,' "/proc/$(pids | head -n 1)/cgroup")
 		[ -z "$(systemctl show -p IOWriteIOPSMax --value "$of")" ] || { echo "$of already has a write limit" >&2; exit 1; }
@@ -93,21 +93,21 @@ begin() {
 case $1 in
 hold)
 	exec 2>said
-	begin
+	inject
 	: >made
 	quiet=0
 	while [ $quiet -lt "$SILENCE" ] && sleep 1; do
 		if [ -s alive ]; then : >alive; quiet=0; else quiet=$((quiet + 1)); fi
 		case $ACTION in
 		crash) signal KILL ;;
-		disk-full) files_up_to 0 ;;
+		disk-full) limit_file_size 0 ;;
 		esac
 	done ;;
 undo)
 	case $ACTION in
 	hang) signal CONT ;;
 	cut | partition) for of in inet arp netdev; do ! nft list table $of "$table" >/dev/null 2>&1 || nft delete table $of "$table"; done ;;
-	disk-full) files_up_to unlimited ;;
+	disk-full) limit_file_size unlimited ;;
 	disk-slow)
 		if [ -s slowed ]; then
 			systemctl set-property --runtime "$(cat slowed)" IOWriteIOPSMax= || ! systemctl -q is-active "$(cat slowed)"

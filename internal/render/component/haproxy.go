@@ -252,10 +252,10 @@ func haproxyChecks(at layout.Layout) []service.Request {
 		{URL: local(at.HAProxy.HealthPort, "/servers;csv"), Seconds: 2}}
 }
 
-func haproxyStamp(at layout.Layout) string { return "said " + at.Unit(model.HAProxy) + ".1" }
+func haproxyStamp(at layout.Layout) string { return "response " + at.Unit(model.HAProxy) + ".1" }
 
 // HAProxyServers returns a command that prints a line "SERVER STATE" for each API server that HAProxy knows. The state is UP, DOWN, MAINT
 // and so on.
 func HAProxyServers(at layout.Layout) string {
-	return "said " + at.Unit(model.HAProxy) + ".2 | awk -F, '$1 == \"apiservers\" && $2 != \"BACKEND\" { print $2, $18 }'"
+	return "response " + at.Unit(model.HAProxy) + ".2 | awk -F, '$1 == \"apiservers\" && $2 != \"BACKEND\" { print $2, $18 }'"
 }

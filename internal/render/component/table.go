@@ -79,14 +79,14 @@ func nginxChecks(at layout.Layout) []service.Request {
 	return []service.Request{{URL: local(at.Nginx.HealthPort, "/quorate"), Seconds: 2}}
 }
 
-func nginxStamp(at layout.Layout) string { return "said " + at.Unit(model.Nginx) + ".1" }
+func nginxStamp(at layout.Layout) string { return "response " + at.Unit(model.Nginx) + ".1" }
 
 func balancerChecks(at layout.Layout) []service.Request {
 	return []service.Request{{URL: local(at.Balancer.HealthPort, "/healthz"), Seconds: 2}}
 }
 
 func balancerStamp(at layout.Layout) string {
-	return "l=$(said " + at.Unit(model.Balancer) + `.1) && case $l in *'"stamp":"'*) l=${l#*'"stamp":"'}; echo "${l%%'"'*}" ;; esac`
+	return "l=$(response " + at.Unit(model.Balancer) + `.1) && case $l in *'"stamp":"'*) l=${l#*'"stamp":"'}; echo "${l%%'"'*}" ;; esac`
 }
 
 func routesStamp(at layout.Layout) string {

@@ -36,7 +36,7 @@ rm -f "$new"
 sync "$config"
 
 # check FLAG...: the proxy's own binary judges the file, as the proxy sees it.
-check() { said=$(nsenter -t "$pid" -m -r "${exe% (deleted)}" "$@" 2>&1) || restore "$name rejects the new configuration: $said"; }
+check() { output=$(nsenter -t "$pid" -m -r "${exe% (deleted)}" "$@" 2>&1) || restore "$name rejects the new configuration: $output"; }
 exe=$(readlink "/proc/${pid:-self}/exe") # a package upgrade may have replaced it
 words=$(tr '\0' ' ' <"/proc/${pid:-self}/cmdline")
 case $name in

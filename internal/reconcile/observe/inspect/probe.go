@@ -25,7 +25,7 @@ import (
 )
 
 // askName sends a request to the host's API server, using the endpoint's name.
-const askName = `! is_up $UNIT_API_SERVER || ask_named name 3 $AT_CA_CERT "$at_api:$PORT_API_SERVER" "https://$ENDPOINT/"`
+const askName = `! is_up $UNIT_API_SERVER || request_named name 3 $AT_CA_CERT "$at_api:$PORT_API_SERVER" "https://$ENDPOINT/"`
 
 //go:embed probe.sh
 var probeText string
@@ -51,7 +51,7 @@ func render(at layout.Layout) string {
 	text = strings.Replace(text, "@ROTATION@", component.HAProxyServers(at), 1)
 	text = strings.Replace(text, "@IMAGES@", component.ListImages(at), 1)
 	text = service.DigestScript + service.DockerSocket + text
-	return at.Script("look() {\n" + text + "\n}\nanswer=$(look)\nprintf '%s\\n' \"$answer\"\n")
+	return at.Script("probe() {\n" + text + "\n}\noutput=$(probe)\nprintf '%s\\n' \"$output\"\n")
 }
 
 const (

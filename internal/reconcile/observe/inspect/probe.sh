@@ -78,9 +78,9 @@ frame "own"; echo "$at_api $at_etcd"
 frame "etcd"
 serves=yes
 if is_up $UNIT_ETCD; then
-	H=$(said $UNIT_ETCD.1); echo "health $H"
+	H=$(response $UNIT_ETCD.1); echo "health $H"
 	case $H in *'"health":"true"'*) ;; *) is_active $UNIT_ETCD && serves= ;; esac
-	echo "local $(said $UNIT_ETCD.2)"
+	echo "local $(response $UNIT_ETCD.2)"
 fi
 # After its health: one that has just come up has data by now.
 frame "bootstrapped"; [ -e $AT_BOOTSTRAPPED ] && echo yes
@@ -127,9 +127,9 @@ if ! is_active $UNIT_ETCD && [ -d $AT_ETCD_DATA/member ]; then
 	frame "etcd-snapshot"; ls -t $AT_SNAPSHOTS/*.db 2>/dev/null | head -n 1
 fi
 R=
-frame "readyz"; is_up $UNIT_API_SERVER && { R=$(said $UNIT_API_SERVER.1); echo "$R"; [ "$R" = ok ] || ! is_active $UNIT_API_SERVER || serves=; }
+frame "readyz"; is_up $UNIT_API_SERVER && { R=$(response $UNIT_API_SERVER.1); echo "$R"; [ "$R" = ok ] || ! is_active $UNIT_API_SERVER || serves=; }
 # The certificate that it shows: is it good for the endpoint's name?
-frame "name"; [ "$R" != ok ] || case $(said name) in
+frame "name"; [ "$R" != ok ] || case $(response name) in
 '' | 000) curl -qs --noproxy '*' -m 3 -o /dev/null --cacert $AT_CA_CERT --connect-to "::$at_api:$PORT_API_SERVER" "https://$ENDPOINT/"; echo $? ;; # why not?
 *) echo 0 ;;
 esac
@@ -143,7 +143,7 @@ frame "resolved"; case $S in *[a-z]*) timeout 2 getent ahosts "${S%:*}" 2>/dev/n
 frame "endpoint"; [ -z "${RESOLVE:-}" ] || timeout 2 getent ahosts "$RESOLVE" 2>/dev/null
 frame "keepalived"; ! is_up $UNIT_API_SERVER || pidof keepalived
 # What the balancer has in use.
-frame "balancer"; is_up $UNIT_BALANCER && said $UNIT_BALANCER.1
+frame "balancer"; is_up $UNIT_BALANCER && response $UNIT_BALANCER.1
 # What HAProxy says of the servers behind it.
 frame "rotation"; is_up $UNIT_HAPROXY && { @ROTATION@; }
 # Where nginx's module lies, or will lie once its package is there.

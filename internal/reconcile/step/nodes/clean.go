@@ -123,7 +123,7 @@ func cleanHost(ctx context.Context, e remote.Env, mode string, mustGo ...string)
 
 // cleanScript returns a host's cleanup script.
 func cleanScript(at layout.Layout, of model.Origin) string {
-	etcdUnit := "end_etcd_unit() { :; }\nkeep_etcd_unit() { :; }\n"
+	etcdUnit := "stop_etcd_unit() { :; }\nback_up_etcd_unit() { :; }\n"
 	if at.Origins.EtcdBesidePods() {
 		etcdUnit = cleanEtcdText
 	}

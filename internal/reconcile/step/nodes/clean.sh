@@ -13,10 +13,10 @@ set -u
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 cluster=$1 mode=$2
 shift 2
-leaves=" $* "
+to_destroy=" $* "
 # A container runtime that others use as well stays, with what it holds.
-theirs=
-if [ -e $AT_RUNTIME ] || [ -e /var/lib/docker ]; then theirs=yes; fi
+shared_runtime=
+if [ -e $AT_RUNTIME ] || [ -e /var/lib/docker ]; then shared_runtime=yes; fi
 marker=$AT_MARKER bin=$AT_BIN sock=${docker:-unix://$AT_CONTAINERD_SOCKET}
 kubelet=$UNIT_KUBELET.service containerd=$UNIT_CONTAINERD.service etcd=$UNIT_ETCD.service
 held=$AT_CONTAINERD_ROOT
@@ -32,14 +32,14 @@ die() {
 }
 
 # ours: the names of the units that carry this cluster's mark.
-ours() {
+managed_units() {
 	for f in "$AT_UNITS"/*.service; do
 		if [ -f "$f" ] && grep -qxF "X-Quorate=$cluster" "$f"; then basename "$f"; fi
 	done
 }
 
 # end UNIT...: stops units, side by side, for good.
-end() {
+disable_units() {
 	[ $# -gt 0 ] || return 0
 	systemctl disable -q --no-reload "$@" 2>/dev/null
 	systemctl stop "$@" || die "one of these units did not stop: $*"
@@ -47,7 +47,7 @@ end() {
 
 # end_retired UNIT...: stops load balancers that are still draining after their unit files were removed. A unit that has a
 # file, such as that of a package with the same name, is not one of them.
-end_retired() {
+stop_retired() {
 	for u; do [ -e "$(systemctl show -p FragmentPath --value "$u.service")" ] || systemctl stop "$u" 2>/dev/null; done
 }
 
@@ -70,11 +70,11 @@ empty() {
 	m=$(mounts "$1" | head -n 1)
 	[ -z "$m" ] || die "$m is still mounted, so $1 was not emptied; unmount it, then run the same command again"
 	find "$1" -xdev -mindepth 1 -delete || die "$1 cannot be emptied"
-	bare "$1"
+	remove_if_empty "$1"
 }
 
 # bare DIR: an empty folder goes, or is as open as a new mount point.
-bare() { rmdir -- "$1" 2>/dev/null || [ -n "$(ls -A "$1" 2>/dev/null)" ] || chmod 755 "$1" 2>/dev/null; }
+remove_if_empty() { rmdir -- "$1" 2>/dev/null || [ -n "$(ls -A "$1" 2>/dev/null)" ] || chmod 755 "$1" 2>/dev/null; }
 
 # prune DIR N: of a folder and those above it, N in all, the empty ones go.
 prune() {
@@ -86,7 +86,7 @@ prune() {
 }
 
 # keep PATH...: moves each to the kept folder of this run.
-keep() {
+back_up() {
 	for p; do
 		[ -e "$p" ] || continue
 		if [ -z "$kept" ]; then
@@ -109,13 +109,13 @@ destroy() {
 }
 
 # unwelcome: of the file on stdin, whether it is one that may not stay.
-unwelcome() { case $leaves in *" $(sha256sum | cut -c 1-64) "*) ;; *) return 1 ;; esac; }
+must_destroy() { case $to_destroy in *" $(sha256sum | cut -c 1-64) "*) ;; *) return 1 ;; esac; }
 
 # private DIR: its files with private keys, and with what encrypts etcd's data.
 private() { grep -rlsE -e '-----BEGIN ([A-Z]+ )?PRIVATE KEY-----' -e 'client-key-data:' -e '^kind: "?EncryptionConfiguration' "$1"; }
 
 # keys_here: the files with keys that go from where they lie.
-keys_here() { if [ -n "$found" ]; then found_private; else private $AT_KUBERNETES; fi; }
+keys_here() { if [ -n "$found" ]; then adopted_keys; else private $AT_KUBERNETES; fi; }
 
 # destroy_keys: those of the host, and copies of the cluster's in what was kept.
 # A kept folder with the CA of another cluster is none of ours.
@@ -126,24 +126,24 @@ destroy_keys() {
 	END
 	for k in $AT_KEPT/* $AT_STATE/backup/hosts/*; do # the latter if an archive of keys was unpacked here
 		own=no
-		[ -e "$k$AT_CA_CERT" ] && ! unwelcome <"$k$AT_CA_CERT" || own=yes
+		[ -e "$k$AT_CA_CERT" ] && ! must_destroy <"$k$AT_CA_CERT" || own=yes
 		while IFS= read -r f; do
 			[ -n "$f" ] || continue
-			if [ $own = yes ] && { [ -z "$found" ] || kubeadms_key "$f"; } || unwelcome <"$f"; then destroy "$f"; fi
+			if [ $own = yes ] && { [ -z "$found" ] || is_kubeadm_key "$f"; } || must_destroy <"$f"; then destroy "$f"; fi
 		done <<-END
 			$(private "$k$AT_KUBERNETES"; case $AT_PKI in ($AT_KUBERNETES/*) ;; (*) private "$k$AT_PKI" ;; esac)
 		END
 	done
 	for f in $AT_SNAPSHOTS/*.keys.tar; do
 		[ -f "$f" ] || continue
-		if tar -xOf "$f" "${AT_CA_KEY#/}" 2>/dev/null | unwelcome; then destroy "$f"; else echo "left $f: it holds other keys"; fi
+		if tar -xOf "$f" "${AT_CA_KEY#/}" 2>/dev/null | must_destroy; then destroy "$f"; else echo "left $f: it holds other keys"; fi
 	done
 	[ $destroyed = 0 ] || echo "destroyed $destroyed files with keys"
 }
 
 # private_copies: goes with the copies that services read of root's files, and
 # with the users that they belonged to.
-private_copies() {
+remove_copies() {
 	for u in $UNIT_ETCD $UNIT_API_SERVER $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $UNIT_FRONT_DOOR $UNIT_BALANCER $USER_DOORS; do
 		if [ -d "$AT_STATE/$u" ]; then
 			find "$AT_STATE/$u" -xdev -type f -exec shred -n 1 -u -- {} + 2>/dev/null
@@ -154,7 +154,7 @@ private_copies() {
 }
 
 # written PATH...: removes the files that say that quorate wrote them.
-written() {
+remove_managed() {
 	for p; do
 		[ -f "$p" ] || continue
 		if head -n 1 "$p" | grep -q 'Written by quorate'; then rm -f -- "$p"; else echo "left $p, which quorate did not write"; fi
@@ -175,7 +175,7 @@ pods() {
 crictl=$bin/crictl
 [ -x "$crictl" ] || crictl=$(command -v crictl)
 @FOUND@
-end_pods() {
+remove_pods() {
 	if [ -n "$crictl" ] && { [ -n "${docker:-}" ] || systemctl is-active -q $containerd; }; then
 		# Where etcd is a static pod it goes on, as its unit would.
 		stay= all=-a
@@ -184,7 +184,7 @@ end_pods() {
 		[ -z "$all" ] || timeout 120 "$crictl" -r $sock -i $sock rmp -f $all >/dev/null 2>&1 || true
 	fi
 	[ "$mode" = clean ] || return 0
-	if ours | grep -qxF $containerd; then systemctl stop $containerd || die "$containerd does not stop"; fi
+	if managed_units | grep -qxF $containerd; then systemctl stop $containerd || die "$containerd does not stop"; fi
 	for s in TERM KILL KILL; do
 		list=$(pods)
 		[ -n "$list" ] || return 0
@@ -212,12 +212,12 @@ chains() {
 
 owner=$(cat $marker 2>/dev/null)
 [ -z "$owner" ] || [ "$owner" = "$cluster" ] || die "this host belongs to the cluster \"$owner\" and not to \"$cluster\"; nothing was changed"
-if [ -z "$owner" ] && [ -z "$(ours)" ]; then
+if [ -z "$owner" ] && [ -z "$(managed_units)" ]; then
 	echo "left everything: nothing of quorate runs here$([ ! -d $AT_KEPT ] || echo ", and what it held before is in $AT_KEPT")"
 	exit 0
 fi
 
-[ ! -e $AT_KEEP_CONFIG ] || no_keeper
+[ ! -e $AT_KEEP_CONFIG ] || remove_timer
 
 # Earlier work of quorate that still goes on; this unit's own name is spared.
 for f in /run/systemd/transient/quorate-*.service; do
@@ -227,39 +227,39 @@ done
 
 # The kubelet first, so that it starts no container again; etcd and containerd
 # go on for the moment.
-[ -z "$found" ] || able
-units=$(ours)
+[ -z "$found" ] || check_stoppable
+units=$(managed_units)
 soon=$(echo "$units" | grep -vxF -e $etcd -e $containerd -e $kubelet)
 late=$(echo "$units" | grep -xF -e $etcd -e $containerd)
-if { [ -n "$found" ] && systemctl cat $kubelet >/dev/null 2>&1; } || echo "$units" | grep -qxF $kubelet; then end $kubelet; fi
-[ -z "$found" ] || name_manifests
+if { [ -n "$found" ] && systemctl cat $kubelet >/dev/null 2>&1; } || echo "$units" | grep -qxF $kubelet; then disable_units $kubelet; fi
+[ -z "$found" ] || report_manifests
 if [ "$mode" = stop ]; then # a kubelet that comes back would run them
 	kept=
 	for f in $AT_MANIFESTS/*.yaml; do
-		case $f in */$UNIT_ETCD.yaml) ;; *) keep "$f" ;; esac
+		case $f in */$UNIT_ETCD.yaml) ;; *) back_up "$f" ;; esac
 	done
 fi
 @KUBE_VIP@
-end $soon
-end_pods
+disable_units $soon
+remove_pods
 [ "$mode" = clean ] || exit 0
 [ -z "$found" ] || forget_pods
 
-end $late
-end_etcd_unit
+disable_units $late
+stop_etcd_unit
 for f in $(for p in $(pidof etcd); do echo /proc/$p/fd/*; done); do
 	[ ! "$f" -ef $AT_ETCD_DATA/member/snap/db ] ||
 		die "an etcd that quorate does not manage uses $AT_ETCD_DATA, which is about to be moved: stop it, then run the same command again"
 done
-end_retired $UNIT_FRONT_DOOR $UNIT_BALANCER $UNIT_HAPROXY $UNIT_KEEPALIVED
+stop_retired $UNIT_FRONT_DOOR $UNIT_BALANCER $UNIT_HAPROXY $UNIT_KEEPALIVED
 # A moved root directory may hold other data as well, and not every host's kubelet may use it.
 moved=
 [ $AT_KUBELET_DATA = $AT_KUBELET ] || [ ! -d $AT_KUBELET_DATA/plugins_registry ] || moved=$AT_KUBELET_DATA
 for d in $AT_KUBELET $moved; do release $d/pods; release $d/plugins; done
-[ -n "$found$theirs" ] || { release $AT_CONTAINERD_STATE; release $AT_CONTAINERD_ROOT; }
+[ -n "$found$shared_runtime" ] || { release $AT_CONTAINERD_STATE; release $AT_CONTAINERD_ROOT; }
 systemctl stop kubepods.slice 2>/dev/null
 for n in /run/netns/cni-*; do
-	[ -e "$n" ] && [ -z "$found$theirs" ] || continue # others may use such, too
+	[ -e "$n" ] && [ -z "$found$shared_runtime" ] || continue # others may use such, too
 	umount "$n" 2>/dev/null
 	rm -f "$n"
 done
@@ -279,8 +279,8 @@ fi
 
 # What is worth keeping.
 kept=
-case $leaves in *[0-9a-f]*) destroy_keys ;; esac
-case $leaves in *" data "*)
+case $to_destroy in *[0-9a-f]*) destroy_keys ;; esac
+case $to_destroy in *" data "*)
 	if [ -d $AT_ETCD_DATA/member ]; then
 		find $AT_ETCD_LOG -xdev -type f \( -name '*.wal' -o -name '*.tmp' \) -exec shred -n 1 -u -- {} + 2>/dev/null
 		find $AT_ETCD_DATA/member -xdev -type f -exec shred -n 1 -u -- {} + 2>/dev/null
@@ -291,17 +291,17 @@ case $leaves in *" data "*)
 	;;
 esac
 [ ! -d $AT_ETCD_DATA ] || chown -R root:root $AT_ETCD_DATA # its user goes
-if [ -n "$found" ]; then keep $kubeadms; else keep $AT_KUBERNETES; fi
-keep $AT_ETCD_DATA/member $AT_ETCD_DATA/.quorate-old $AT_HISTORY_DIR
-keep $AT_ETCD_LOG/*.wal
-keep_etcd_unit
+if [ -n "$found" ]; then back_up $kubeadm_files; else back_up $AT_KUBERNETES; fi
+back_up $AT_ETCD_DATA/member $AT_ETCD_DATA/.quorate-old $AT_HISTORY_DIR
+back_up $AT_ETCD_LOG/*.wal
+back_up_etcd_unit
 plugin_files
-private_copies
+remove_copies
 rm -rf $AT_ETCD_DATA/.quorate-new $AT_ETCD_DATA/.quorate-recovery-* $AT_RESTORE
-bare $AT_ETCD_DATA
+remove_if_empty $AT_ETCD_DATA
 
 # Everything else.
-written $AT_NAMES_HOOK
+remove_managed $AT_NAMES_HOOK
 prune "${AT_NAMES_HOOK%/*}" 1
 for u in $units; do rm -f "$AT_UNITS/$u"; done
 systemctl daemon-reload
@@ -312,7 +312,7 @@ if [ -n "$moved" ]; then
 	for f in cpu_manager memory_manager dra_manager allocated_pods actuated_pods; do rm -f "$moved/${f}_state"; done
 	for d in pods plugins pod-resources plugins_registry; do empty "$moved/$d"; done
 fi
-if [ -n "$found" ]; then :; elif [ -n "$theirs" ]; then echo "left $held: the host's own containers and images are there"; else
+if [ -n "$found" ]; then :; elif [ -n "$shared_runtime" ]; then echo "left $held: the host's own containers and images are there"; else
 	empty $AT_CONTAINERD_ROOT
 	empty $AT_CONTAINERD_STATE
 fi
@@ -324,15 +324,15 @@ rm -rf $AT_PROGRAMS $AT_STORE $AT_POD_LOGS $AT_CONTAINER_LOGS \
 	$AT_STAGE $AT_ETCD_BOOTSTRAP $AT_ROUTES_RUN $AT_HAPROXY_RUN $AT_KEEPALIVED_RUN $AT_FRONT_DOOR_RUN ${AT_BALANCER_LEAVING%/*} $AT_API_SERVER_RUN \
 	$AT_CNI_STATE/networks/quorate $AT_CNI_STATE/results/quorate-* $AT_CONFLIST
 if [ -n "$found" ]; then
-	name_left
+	report_leftovers
 else
 	for d in $AT_CNI_STATE/networks $AT_CNI_STATE/results $AT_CNI_STATE/cache $AT_CNI_STATE \
 		$AT_CONTAINERD_OPT/bin $AT_CONTAINERD_OPT/lib $AT_CONTAINERD_OPT; do rmdir "$d" 2>/dev/null; done
-	name_cni
-	[ -n "$theirs" ] || prune $AT_CNI_CONF 2 # containerd exits when the directory that it watches is removed
+	report_cni
+	[ -n "$shared_runtime" ] || prune $AT_CNI_CONF 2 # containerd exits when the directory that it watches is removed
 	prune $AT_VOLUME_PLUGINS 4
-	[ -e $AT_RUNTIME ] || written $AT_CONTAINERD_CONFIG
-	written $AT_MODULES $AT_SYSCTLS $AT_SYSCTLS_LAST $AT_CRICTL
+	[ -e $AT_RUNTIME ] || remove_managed $AT_CONTAINERD_CONFIG
+	remove_managed $AT_MODULES $AT_SYSCTLS $AT_SYSCTLS_LAST $AT_CRICTL
 	rmdir "${AT_CONTAINERD_CONFIG%/*}" 2>/dev/null
 fi
 if grep -q '^# BEGIN quorate' /etc/hosts; then

@@ -9,18 +9,18 @@ if [ -e "$AT_ETCD_CA_CERT" ] && { systemctl cat "$UNIT_ETCD.service" && cat /dev
 	etcd_unit=yes
 fi
 
-end_etcd_unit() { [ -z "$etcd_unit" ] || end "$etcd"; }
+stop_etcd_unit() { [ -z "$etcd_unit" ] || disable_units "$etcd"; }
 
 # keep_etcd_unit sets aside what would start the member again, and the keys that open etcd. Files and directories that are
 # not called after etcd may be shared with other services, and stay.
-keep_etcd_unit() {
+back_up_etcd_unit() {
 	# shellcheck disable=SC2046 # one word for each file
-	[ -z "$etcd_unit" ] || keep "$AT_UNITS/$etcd.d" "$AT_UNITS/$etcd" $(echo "$etcd_env" | grep etcd)
+	[ -z "$etcd_unit" ] || back_up "$AT_UNITS/$etcd.d" "$AT_UNITS/$etcd" $(echo "$etcd_env" | grep etcd)
 	dir=${AT_ETCD_CA_CERT%/*}
 	for f in $(private "$dir"); do
-		if unwelcome <"$f"; then destroy "$f" && echo "destroyed $f"; fi
+		if must_destroy <"$f"; then destroy "$f" && echo "destroyed $f"; fi
 	done
 	n=$(private "$dir" | wc -l)
-	case $dir in *etcd*) keep "$dir" && dir=$kept$dir ;; esac
+	case $dir in *etcd*) back_up "$dir" && dir=$kept$dir ;; esac
 	[ "$n" = 0 ] || echo "left $n private keys in $dir, which may still open etcd: destroy them before the machine is used for anything else"
 }

@@ -5,13 +5,13 @@
 
 # kubeadms: the files below /etc/kubernetes that kubeadm writes, and its folders of
 # manifests, certificates and backups.
-kubeadms="$AT_MANIFESTS $AT_PKI $AT_KUBERNETES/tmp"
-[ "$AT_PKI" = "$AT_KUBERNETES/pki" ] || kubeadms="$kubeadms $AT_KUBERNETES/pki" # a join leaves the CA there in any case
-for f in admin super-admin kubelet bootstrap-kubelet controller-manager scheduler; do kubeadms="$kubeadms $AT_CONF/$f.conf"; done
+kubeadm_files="$AT_MANIFESTS $AT_PKI $AT_KUBERNETES/tmp"
+[ "$AT_PKI" = "$AT_KUBERNETES/pki" ] || kubeadm_files="$kubeadm_files $AT_KUBERNETES/pki" # a join leaves the CA there in any case
+for f in admin super-admin kubelet bootstrap-kubelet controller-manager scheduler; do kubeadm_files="$kubeadm_files $AT_CONF/$f.conf"; done
 
 # able: can its pods be ended? Asked before anything is.
-able() {
-	if [ "$mode" = clean ] && [ -z "${etcd_unit:-}" ] && ! ours | grep -qxF $etcd && systemctl is-active -q $etcd; then
+check_stoppable() {
+	if [ "$mode" = clean ] && [ -z "${etcd_unit:-}" ] && ! managed_units | grep -qxF $etcd && systemctl is-active -q $etcd; then
 		die "$etcd, which quorate did not write, is still running: stop and disable it, then run the same command again"
 	fi
 	[ -z "$(pods)" ] || {
@@ -33,7 +33,7 @@ forget_pods() {
 }
 
 # kubeadms_key FILE: it has a key that kubeadm makes for one host.
-kubeadms_key() {
+is_kubeadm_key() {
 	case $1 in
 	*/admin.conf | */super-admin.conf | */kubelet.conf | */bootstrap-kubelet.conf | */controller-manager.conf | */scheduler.conf) ;;
 	*/apiserver.key | */apiserver-kubelet-client.key | */apiserver-etcd-client.key | */front-proxy-client.key) ;;
@@ -44,15 +44,15 @@ kubeadms_key() {
 
 # found_private: what of its keys may not stay: those that kubeadm makes for the host,
 # and copies of the cluster's. Keys of somebody else beside them are kept.
-found_private() {
+adopted_keys() {
 	private "$AT_KUBERNETES/tmp"
-	for d in $kubeadms $AT_ENCRYPTION; do
+	for d in $kubeadm_files $AT_ENCRYPTION; do
 		case $d in */tmp) ;; *) private "$d" ;; esac
-	done | sort -u | while IFS= read -r f; do if kubeadms_key "$f" || unwelcome <"$f"; then echo "$f"; fi; done
+	done | sort -u | while IFS= read -r f; do if is_kubeadm_key "$f" || must_destroy <"$f"; then echo "$f"; fi; done
 }
 
 # name_manifests: static pods that kubeadm did not make end with the kubelet.
-name_manifests() {
+report_manifests() {
 	for f in $AT_MANIFESTS/*.yaml $AT_MANIFESTS/*.yml $AT_MANIFESTS/*.json; do
 		case $f in
 		*/'*'.*) ;;
@@ -63,15 +63,15 @@ name_manifests() {
 }
 
 # name_left: what else stands there and has to do with the cluster.
-name_left() {
+report_leftovers() {
 	! systemctl cat $kubelet >/dev/null 2>&1 ||
 		echo "left the container runtime with its images, and the kubelet and kubeadm packages; the kubelet is disabled"
 	for f in "$AT_KUBERNETES"/* "$AT_API_SERVER_LOGS" "$AT_KUBE_PROXY"; do
 		if [ -d "$f" ] && [ -z "$(ls -A "$f")" ] || [ ! -e "$f" ]; then continue; fi
 		echo "left $f, which kubeadm did not create$([ -z "$(private "$f")" ] || echo "; it contains private keys")"
 	done
-	case $leaves in *[0-9a-f]*) [ -z "$kept" ] || private "$kept$AT_PKI" | sed 's/^/left /; s/$/, a key that kubeadm did not make/' ;; esac
-	name_cni
+	case $to_destroy in *[0-9a-f]*) [ -z "$kept" ] || private "$kept$AT_PKI" | sed 's/^/left /; s/$/, a key that kubeadm did not make/' ;; esac
+	report_cni
 	links=$(ip -o link show 2>/dev/null | sed -nE 's/^[0-9]+: (cni[0-9]+|flannel[.0-9]+|vxlan\.calico|tunl0|cilium_[a-z]+|weave|kube-bridge|kube-ipvs0|nodelocaldns)[@:].*/\1/p')
 	[ -z "$links" ] || echo "left the network interfaces" $links "(a restart of the host removes them)"
 	if [ -e /proc/net/ip_vs ] && [ "$(wc -l </proc/net/ip_vs)" -gt 3 ]; then

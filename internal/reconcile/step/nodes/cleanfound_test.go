@@ -36,7 +36,7 @@ func TestCleanFound(t *testing.T) {
 	functions, _, _ = strings.Cut(functions, "# private_copies:")
 	vars, _, _ := strings.Cut(text, "set -u")
 	script := vars + `set -u
-leaves=" $* " kept= kubelet=kubelet.service
+to_destroy=" $* " kept= kubelet=kubelet.service
 systemctl() { :; }
 die() { echo "$1" >&2; exit 1; }
 #` + functions + cleanPluginText + cleanAdoptedText + "name_manifests\ndestroy_keys\nkeep $kubeadms\nname_left\n"
@@ -96,8 +96,8 @@ func TestUnrelatedEtcdUnitIsLeftAlone(t *testing.T) {
 		testenv.WriteFile(t, env, "ETCD_DATA_DIR="+c.data+"\n", 0o600)
 		out, err := exec.Command("sh", "-uc", `UNIT_ETCD=etcd etcd=etcd.service AT_ETCD_DATA=/srv/etcd AT_ETCD_CA_CERT=$1 env=$2
 systemctl() { [ "$1" != show ] || echo "$env (ignore_errors=no)"; }
-end() { echo "stopped $1"; }
-`+cleanEtcdText+"end_etcd_unit", "sh", c.ca, env).CombinedOutput()
+disable_units() { echo "stopped $1"; }
+`+cleanEtcdText+"stop_etcd_unit", "sh", c.ca, env).CombinedOutput()
 		if err != nil || (string(out) == "stopped etcd.service\n") != c.member {
 			t.Errorf("%+v: %v: %s", c, err, out)
 		}
@@ -123,7 +123,7 @@ func TestPackagedUnitWithTheProxysNameIsLeftAlone(t *testing.T) {
 	stop*) echo "$2" ;;
 	esac
 }
-`+shellFunction(t, cleanText, "end_retired")+"end_retired haproxy retired not-reloaded").CombinedOutput()
+`+shellFunction(t, cleanText, "stop_retired")+"stop_retired haproxy retired not-reloaded").CombinedOutput()
 	if err != nil || string(out) != "retired\nnot-reloaded\n" {
 		t.Errorf("%v: stopped %q", err, out)
 	}
@@ -136,7 +136,7 @@ func TestCleanNeedsTheRuntimeWhilePodsRun(t *testing.T) {
 		out, _ := exec.Command("sh", "-uc", `mode=stop crictl=$1 sock=unix:///cri.sock running=$2
 pods() { echo "$running"; }
 die() { echo "$1"; exit 1; }
-`+shellFunction(t, cleanAdoptedText, "able")+"able && echo able", "sh", c.crictl, c.pods).CombinedOutput()
+`+shellFunction(t, cleanAdoptedText, "check_stoppable")+"check_stoppable && echo able", "sh", c.crictl, c.pods).CombinedOutput()
 		if !strings.Contains(string(out), c.want) {
 			t.Errorf("%+v: %s", c, out)
 		}

@@ -9,7 +9,7 @@ plugin_files() {
 		for n in $(sed -nE 's/.*"name": *"([[:alnum:]][[:alnum:]._-]*)".*/\1/p' "$f"); do
 			rm -rf "${AT_CNI_STATE:?}/networks/$n" "$AT_CNI_STATE/results/$n"-*
 		done
-		keep "$f"
+		back_up "$f"
 	done
 	rm -rf "$AT_CNI_CONF/calico-kubeconfig" "${AT_CNI_STATE:?}/flannel" "$AT_FLANNEL" "$AT_CALICO/nodename"
 }
@@ -31,6 +31,6 @@ plugin_links() {
 } 2>/dev/null
 
 # name_cni: the CNI configuration that remains.
-name_cni() {
+report_cni() {
 	for f in "$AT_CNI_CONF"/*; do [ ! -e "$f" ] || echo "left $f, which configures a container network: unless something else uses it, remove it before the host joins a cluster"; done
 }

@@ -23,8 +23,8 @@ func TestCleanNetworkPlugin(t *testing.T) {
 	cmd := exec.Command("sh", "-uc", `AT_CNI_CONF=net.d AT_CNI_STATE=state AT_FLANNEL=run/flannel AT_CALICO=calico
 ip() { [ "$3" != cni0 ] || echo "ip $*"; }
 nft() { :; }
-keep() { mkdir -p kept; mv "$1" kept; }
-`+cleanPluginText+"for run in 1 2; do plugin_links; plugin_files; done; name_cni | cut -d, -f1; find . -type f | sort")
+back_up() { mkdir -p kept; mv "$1" kept; }
+`+cleanPluginText+"for run in 1 2; do plugin_links; plugin_files; done; report_cni | cut -d, -f1; find . -type f | sort")
 	cmd.Dir = dir
 	out, err := cmd.CombinedOutput()
 	want := []string{"ip link delete cni0", "left net.d/87-podman.conflist",

@@ -7,7 +7,7 @@ set -u
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 cluster=$1 mode=$2
 shift 2
-leaves=" $* " kept= destroyed=0
+to_destroy=" $* " kept= destroyed=0
 
 die() {
 	echo "$1" >&2
@@ -15,7 +15,7 @@ die() {
 }
 
 # keep PATH...: moves each to the kept folder of this run.
-keep() {
+back_up() {
 	for p; do
 		[ -e "$p" ] || continue
 		if [ -z "$kept" ]; then
@@ -28,7 +28,7 @@ keep() {
 }
 
 # end UNIT...: stops those that there are, for good.
-end() {
+disable_units() {
 	for u; do
 		systemctl cat "$u.service" >/dev/null 2>&1 || continue
 		systemctl disable -q "$u.service" 2>/dev/null
@@ -40,17 +40,17 @@ owner=$(cat $AT_MARKER 2>/dev/null)
 [ -z "$owner" ] || [ "$owner" = "$cluster" ] || die "this host belongs to the cluster \"$owner\" and not to \"$cluster\"; nothing was changed"
 [ -n "$owner" ] || { echo "left everything: the host has no marker file for this cluster"; exit 0; }
 
-[ ! -e $AT_KEEP_CONFIG ] || no_keeper
-end $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $UNIT_API_SERVER $UNIT_KUBELET $UNIT_KUBE_PROXY $UNIT_FRONT_DOOR
+[ ! -e $AT_KEEP_CONFIG ] || remove_timer
+disable_units $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $UNIT_API_SERVER $UNIT_KUBELET $UNIT_KUBE_PROXY $UNIT_FRONT_DOOR
 [ "$mode" = clean ] || exit 0
-end $UNIT_ETCD
+disable_units $UNIT_ETCD
 
 # The cluster's own keys, wherever they lie below its folders.
-case $leaves in *[0-9a-f]*)
+case $to_destroy in *[0-9a-f]*)
 	for f in $(find $AT_KUBERNETES $AT_PKI $AT_KEPT $AT_CA_KEY $AT_ETCD_CA_KEY $AT_FRONT_PROXY_CA_KEY $AT_SA_KEY $AT_ENCRYPTION \
 		-xdev -type f -size -64k 2>/dev/null | sort -u); do
 		grep -qs -e 'PRIVATE KEY-----' -e '^kind: *"*EncryptionConfiguration' "$f" || continue
-		case $leaves in *" $(sha256sum <"$f" | cut -c 1-64) "*) ;; *) continue ;; esac
+		case $to_destroy in *" $(sha256sum <"$f" | cut -c 1-64) "*) ;; *) continue ;; esac
 		shred -n 1 -u -- "$f" 2>/dev/null || rm -f -- "$f"
 		[ ! -e "$f" ] || die "$f cannot be destroyed"
 		destroyed=$((destroyed + 1))
@@ -58,7 +58,7 @@ case $leaves in *[0-9a-f]*)
 	[ $destroyed = 0 ] || echo "destroyed $destroyed files with the cluster's keys"
 	;;
 esac
-case $leaves in *" data "*)
+case $to_destroy in *" data "*)
 	if [ -d $AT_ETCD_DATA/member ]; then
 		find $AT_ETCD_LOG -xdev -type f \( -name '*.wal' -o -name '*.tmp' \) -exec shred -n 1 -u -- {} + 2>/dev/null
 		find $AT_ETCD_DATA/member -xdev -type f -exec shred -n 1 -u -- {} + 2>/dev/null
@@ -68,18 +68,18 @@ case $leaves in *" data "*)
 	destroy_history || die "$AT_HISTORY_DIR cannot be destroyed"
 	;;
 esac
-for f in $AT_ETCD_LOG/*.wal; do keep "$f"; done
-keep $AT_ETCD_DATA/member $AT_HISTORY_DIR
+for f in $AT_ETCD_LOG/*.wal; do back_up "$f"; done
+back_up $AT_ETCD_DATA/member $AT_HISTORY_DIR
 
 # What would start it again, and what opens the cluster.
 for u in $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $UNIT_API_SERVER $UNIT_KUBELET $UNIT_KUBE_PROXY $UNIT_ETCD $UNIT_FRONT_DOOR; do
-	keep "$AT_UNITS/$u.service" "$AT_UNITS/$u.service.d"
+	back_up "$AT_UNITS/$u.service" "$AT_UNITS/$u.service.d"
 done
 rm -f $AT_NAMES_HOOK $AT_NAMES_UNIT
 @FENCE@
 rm -rf $AT_VERSIONS $AT_STORE # what upgrades have brought
 systemctl daemon-reload
-for f in $(grep -rlsE -e 'PRIVATE KEY-----' -e 'client-key-data:' $AT_KUBERNETES $AT_PKI 2>/dev/null | sort -u) $AT_KUBELET_CONF; do keep "$f"; done
+for f in $(grep -rlsE -e 'PRIVATE KEY-----' -e 'client-key-data:' $AT_KUBERNETES $AT_PKI 2>/dev/null | sort -u) $AT_KUBELET_CONF; do back_up "$f"; done
 [ -z "$kept" ] || n=$(grep -rlsE -e 'PRIVATE KEY-----' -e 'client-key-data:' "$kept" | wc -l)
 [ "${n:-0}" = 0 ] || echo "left $n files in $kept with keys that still give access to the cluster: destroy them before you dispose of the machine"
 n=$(grep -rls -e 'PRIVATE KEY-----' "${AT_ETCD_CA_CERT%/*}" | wc -l)

@@ -58,7 +58,7 @@ func TestDestroyKeys(t *testing.T) {
 		strings.TrimPrefix(kubernetes, "/")+"/pki/ca.key"))
 	_, text, _ := strings.Cut(cleanText, "# destroy FILE")
 	text, _, _ = strings.Cut(text, "# written PATH")
-	text = "set -u\nfound=\nleaves=\" $* \"\ndie() { echo \"$1\" >&2; exit 1; }\nAT_KUBERNETES=" + kubernetes + " AT_PKI=" +
+	text = "set -u\nfound=\nto_destroy=\" $* \"\ndie() { echo \"$1\" >&2; exit 1; }\nAT_KUBERNETES=" + kubernetes + " AT_PKI=" +
 		kubernetes + "/pki AT_CA_CERT=" + kubernetes +
 		"/pki/ca.crt AT_CA_KEY=" + kubernetes + "/pki/ca.key AT_KEPT=" + dir +
 		"/kept AT_STATE=" + dir + " AT_SNAPSHOTS=" + dir + "/snapshots\n#" + text + "destroy_keys\n"

@@ -26,7 +26,7 @@ etcd_stopped() {
 }
 
 # room DIR BYTES
-room() {
+require_space() {
 	free=$(df -Pk -- "$1" | awk 'NR == 2 { print $4 }')
 	[ "$free" -gt $(($2 / 1024 + 65536)) ] || die "$1 has $((free / 1024)) MiB free, and $(($2 / 1048576 + 64)) MiB are needed"
 }
@@ -63,7 +63,7 @@ revision() { $bin/etcdutl snapshot status "$1" -w json 2>/dev/null | sed -n 's/.
 # When it does not come up the bare database is taken. Prints "snapshot" or "bare".
 replay() {
 	[ -f $data/member/snap/db ] || die "there is no etcd data in $data"
-	room $data $(($(du -sb $data/member | cut -f 1) * 2))
+	require_space $data $(($(du -sb $data/member | cut -f 1) * 2))
 	rm -rf $new
 	mkdir -p $new "${2%/*}"
 	rm -f "$2"
@@ -115,12 +115,12 @@ stage() {
 		from=$copy
 		[ "$(replay "$name" $copy)" = snapshot ] || { skip=--skip-hash-check && echo bare; }
 	fi
-	if [ -n "$skip" ] && ! says=$($bin/etcdutl snapshot status "$from" 2>&1); then
-		die "etcd's database is damaged, so restore a snapshot with quorate etcd restore: $(echo "$says" | grep -v '^{' | head -n 1)"
+	if [ -n "$skip" ] && ! output=$($bin/etcdutl snapshot status "$from" 2>&1); then
+		die "etcd's database is damaged, so restore a snapshot with quorate etcd restore: $(echo "$output" | grep -v '^{' | head -n 1)"
 	fi
 	mkdir -p $data
 	rm -rf $new $staged-* # first, because an earlier attempt may take up the room
-	room $data $(($(stat -c %s "$from") * 2))
+	require_space $data $(($(stat -c %s "$from") * 2))
 	mkdir $new
 	$bin/etcdutl snapshot restore "$from" --data-dir $new/data --name "$name" --initial-cluster "$name=$peer" --initial-advertise-peer-urls "$peer" \
 		--initial-cluster-token "$token" --bump-revision "$by" --mark-compacted $skip >$new/log 2>&1 || die "etcdutl cannot restore $from: $(last $new/log)"

@@ -10,9 +10,9 @@ busy() {
 
 # run COMMAND...: with what it says in $said, and in $silent which package mirror did not answer.
 run() {
-	said=$("$@" 2>&1)
+	output=$("$@" 2>&1)
 	set -- $?
-	silent=$(printf '%s\n' "$said" | grep -m 1 -oE "(Could not connect|Unable to connect|Cannot initiate|Temporary failure resolving|Could not resolve|Curl error \((6|7|28)\)).*" || echo "$silent")
+	mirror_error=$(printf '%s\n' "$output" | grep -m 1 -oE "(Could not connect|Unable to connect|Cannot initiate|Temporary failure resolving|Could not resolve|Curl error \((6|7|28)\)).*" || echo "$mirror_error")
 	return $1
 }
 
@@ -20,19 +20,19 @@ run() {
 # Time-outs are short: a package mirror that nobody reaches is told of within seconds.
 get() {
 	export DEBIAN_FRONTEND=noninteractive LC_ALL=C RES_OPTIONS="timeout:5 attempts:1"
-	silent=
+	mirror_error=
 	if command -v apt-get >/dev/null; then
 		apt="apt-get -q -y -o DPkg::Lock::Timeout=600 -o Acquire::Retries=0 -o Acquire::http::Timeout=10 -o Acquire::https::Timeout=10"
 		missing=$1
 		set -- $apt --no-install-recommends -o Dpkg::Options::=--force-confold install $1
-		run "$@" || { [ -z "$silent" ] && run $apt update && run "$@"; } && return
+		run "$@" || { [ -z "$mirror_error" ] && run $apt update && run "$@"; } && return
 	elif command -v dnf >/dev/null; then
 		missing=$2
 		run dnf install -y --setopt=timeout=10 --setopt=retries=2 $2 && return
 	else
-		said="neither apt-get nor dnf is there; install by hand: $1"
+		output="neither apt-get nor dnf is there; install by hand: $1"
 	fi
-	printf '%s\n' "$said" >&2
-	[ -z "$silent" ] || echo "its package mirror does not respond ($silent); configure a working one, or install manually: $missing" >&2
+	printf '%s\n' "$output" >&2
+	[ -z "$mirror_error" ] || echo "its package mirror does not respond ($mirror_error); configure a working one, or install manually: $missing" >&2
 	exit 1
 }

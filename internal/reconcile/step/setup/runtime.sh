@@ -9,13 +9,13 @@ bad() {
 # The configuration that it runs with, and what its settings are called.
 if [ $UNIT_CONTAINERD = crio ]; then
 	dump=$(curl -qsf --noproxy '*' -m 10 --unix-socket $AT_CONTAINERD_SOCKET http://localhost/config) || bad "does not report its configuration (crio status config)"
-	mute='check its log' systemd='cgroup_manager = "systemd"' where=''
+	cri_hint='check its log' systemd='cgroup_manager = "systemd"' where=''
 	pause_in=pause_image pause_is=pause_image conf_in=network_dir conf_is=network_dir bin_in=plugin_dirs
 else
 	pid=$(systemctl show -p MainPID --value $UNIT_CONTAINERD)
 	conf=$(tr '\0' '\n' <"/proc/$pid/cmdline" | awk '/^(-c|--config)$/ { getline; print; exit } sub(/^--config=/, "") { print; exit }')
 	dump=$("/proc/$pid/exe" ${conf:+--config "$conf"} config dump) || bad "does not report its configuration (containerd config dump)"
-	mute='remove cri from disabled_plugins in its configuration, and restart it'
+	cri_hint='remove cri from disabled_plugins in its configuration, and restart it'
 	systemd='SystemdCgroup = true' where=' in the options of runc' pause_in='sandbox\|sandbox_image' pause_is='sandbox (before 2.0: sandbox_image)'
 	conf_in=conf_dir conf_is=conf_dir bin_in='bin_dirs\|bin_dir'
 fi
@@ -23,7 +23,7 @@ fi
 # value NAME: of a setting, the first that is not empty. A folder may end with a slash.
 value() { printf '%s\n' "$dump" | sed -n "s/^ *\($1\) = \[\{0,1\}['\"]\([^'\"]\{1,\}\)['\"].*/\2/p" | sed '1!d; s|/$||'; }
 
-timeout 20 $crictl info >/dev/null 2>&1 || bad "does not respond to CRI requests; $mute"
+timeout 20 $crictl info >/dev/null 2>&1 || bad "does not respond to CRI requests; $cri_hint"
 case $dump in *"$systemd"*) ;; *)
 	bad "does not use the systemd cgroup driver, as the kubelet does; set $systemd$where, and restart it" ;;
 esac

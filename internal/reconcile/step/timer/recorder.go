@@ -77,7 +77,7 @@ func (s InstallRecorder) Do(ctx context.Context, e remote.Env) error {
 	run := func(name, text string) (string, error) {
 		return remote.Sh(ctx, e, name, e.Goal.Layout.Script(Script+text))
 	}
-	if _, err := run("remove the history recorder", "no_recorder"); err != nil || !s.Want.Recorder.Valid {
+	if _, err := run("remove the history recorder", "remove_recorder"); err != nil || !s.Want.Recorder.Valid {
 		return err
 	}
 	if err := remote.Write(ctx, e, e.Goal.RecorderFiles(h)); err != nil {

@@ -128,7 +128,7 @@ func (s InstallAgent) Do(ctx context.Context, e remote.Env) error {
 		return err
 	}
 	if !s.Want.Agent.Valid {
-		return run("remove the maintenance timer", "no_keeper")
+		return run("remove the maintenance timer", "remove_timer")
 	}
 	where, err := remote.Place(ctx, e, []artifact.File{h.Built.Binary(artifact.AgentBinary)})
 	if err != nil {
@@ -137,7 +137,7 @@ func (s InstallAgent) Do(ctx context.Context, e remote.Env) error {
 	// The timer is started last, because that marks the step as done.
 	if err := run("install the timer's binary",
 		remote.LabelScript+`systemctl stop "${AT_KEEP_TIMER##*/}" "${AT_KEEP_SERVICE##*/}" 2>/dev/null || true
-no_extras; (umask 022; mkdir -p "${AT_KEEP_PROGRAM%/*}"); ln -sfn "$1" $AT_KEEP_PROGRAM`, where[artifact.AgentBinary]); err != nil {
+remove_extras; (umask 022; mkdir -p "${AT_KEEP_PROGRAM%/*}"); ln -sfn "$1" $AT_KEEP_PROGRAM`, where[artifact.AgentBinary]); err != nil {
 		return err
 	}
 	var keys []host.File
