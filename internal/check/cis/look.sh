@@ -1,11 +1,12 @@
-# Read-only. Prints what the checks judge, in frames of host.Ask. $NAMES: units and
-# the programs of that name; $FILES and $TREES: whose mode and owner count; $SUMS:
-# files to digest; $ENCRYPTION: the API server's configuration of encryption, of
-# which only the names of the providers are printed.
+# Read-only. Prints the facts for the CIS benchmark checks.
+# $NAMES: the components' units or static pods.
+# $FILES, $TREES: the files and directory trees whose modes and owners are checked.
+# $SUMS: the files to hash.
+# $ENCRYPTION: the API server's encryption configuration. Only the names of its providers are printed.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
-# pid_of NAME: the main process of the unit, else of the container of that name in
-# kube-system. The process list would do for neither: anyone can take a name.
+# pid_of NAME: prints the main process of the unit, or else of that container in kube-system. Searching by process name would be unsafe,
+# because any process can take any name.
 pid_of() {
 	p=$(systemctl show -p MainPID --value "$1.service" 2>/dev/null)
 	if [ "${p:-0}" != 0 ]; then echo "$p"; return; fi
@@ -20,7 +21,7 @@ for n in $NAMES; do
 	frame "argv $n"; cat "/proc/$p/cmdline" 2>/dev/null
 	[ "${n%etcd*}" = "$n" ] ||
 		{ frame "environment $n"; tr '\0' '\n' <"/proc/$p/environ" 2>/dev/null | grep -E '^ETCD_[A-Z_]*(_FILE|_AUTH|_TLS)='; }
-	# In a pod the file lies in the container's own root.
+	# For a pod, the path is relative to the container's root.
 	c=$(tr '\0' '\n' <"/proc/$p/cmdline" 2>/dev/null | sed -n 's/^--config=//p; /^--config$/{n;p;}' | head -n 1)
 	case $n in kubelet | kube-proxy | kube-scheduler) [ -z "$c" ] || { frame "config $n"; cat "/proc/$p/root$c" 2>/dev/null; } ;; esac
 done

@@ -1,4 +1,4 @@
-# Read-only. Prints what names causes on this host. Arguments: the units that should run and do not.
+# Read-only. Prints this host's diagnostics for doctor. Arguments: the units that should be running but are not.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 frame "disks"; timeout 3 df --output=target $AT_KUBERNETES $AT_ETCD_DATA $AT_KUBELET $AT_KUBELET_DATA $AT_CONTAINERD_ROOT $AT_POD_LOGS 2>/dev/null | sed 1d | sort -u |
 	timeout 3 xargs -r -d '\n' stat -f -c '%n %S %a %b %d %c'
@@ -18,7 +18,7 @@ frame "masquerade"
 	table* | "Error: No such file"*) echo "$family $table" ;;
 	esac
 done
-# It speaks gRPC, and ends any other talk at once. curl: 28 is a time-out.
+# A responsive runtime closes the connection at once, because it speaks only gRPC. curl exits with 28 on a timeout.
 frame "runtime"; curl -qs --noproxy '*' -m 2 -o /dev/null --unix-socket $AT_CONTAINERD_SOCKET http://runtime/; echo $?
 frame "slow"; [ ! -d $AT_ETCD_DATA/member ] || logs $UNIT_ETCD 10 1000 cat | grep -c 'slow fdatasync'
 frame "token"; sed -n 's/^ *token: *"\{0,1\}\([a-z0-9]\{6\}\)\..*/\1/p' $AT_KUBELET_BOOTSTRAP 2>/dev/null
@@ -28,7 +28,7 @@ frame "cni"
 for f in $AT_CNI_CONF/*; do
 	case $f in *.conf | *.conflist | *.json) echo "$f"; grep -o '"type" *: *"[^"]*"' "$f"; break ;; esac
 done
-# A bridge that takes all packets (flag 256) needs no hairpin mode.
+# A bridge in promiscuous mode (flag 256) needs no hairpin mode.
 frame "hairpin"; b=/sys/class/net/cni0
 [ ! -d $b ] || [ $(($(cat $b/flags) & 256)) != 0 ] || grep -lsx 0 $b/brif/veth*/hairpin_mode
 frame "proxy"; proxy=

@@ -1,5 +1,5 @@
-# Read-only. Prints this host's settings for pods, and the network of the first of some pods that has a process here.
-# $1: how often to look again, five times a second; the rest: patterns that match the pods' cgroups.
+# Read-only. Prints this host's pod network settings, and the network of the first of the given pods that has a process here.
+# $1: the number of retries, at five a second; the rest: patterns that match the pods' cgroups.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 tries=$1
 shift

@@ -1,27 +1,29 @@
-# Read-only, but for $MEASURE. Prints what decides whether this machine can be a host
-# of the cluster, in frames of host.Ask. $ADDRESS: by which the others call it; $DATA:
-# folders whose space counts; $ETCD: where etcd's data lies, or nothing; $MEASURE:
-# yes writes a file there and deletes it, to see how long a disk takes to keep a write;
-# $RESOLV: the resolv.conf that pods get; $SOCKETS: those of container runtimes.
+# Prints the facts for the preflight checks. Read-only, except for $MEASURE.
+# $ADDRESS: the host's address in the cluster.
+# $DATA: the directories whose free space matters.
+# $ETCD: etcd's data directory, or empty.
+# $MEASURE: "yes" to measure the sync latency there, with a temporary file.
+# $RESOLV: the resolv.conf that pods get.
+# $SOCKETS: the sockets of known container runtimes.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 frame "cpus"; nproc
 frame "memory"; sed -n 's/^MemTotal: *\([0-9]*\) kB$/\1/p' /proc/meminfo
 frame "hostname"; cat /proc/sys/kernel/hostname
-# A container sees the identity of the machine around it.
+# A container sees the product UUID of the machine that it runs on.
 frame "container"; systemd-detect-virt --container 2>/dev/null
 frame "uuid"; cat /sys/class/dmi/id/product_uuid 2>/dev/null
 frame "link"; l=$(ip -o addr show 2>/dev/null | grep -F " $ADDRESS/" | head -n 1 | { read -r n l rest; echo "${l%%@*}"; })
 [ -z "$l" ] || echo "$l $(cat "/sys/class/net/$l/address" 2>/dev/null) $(cat "/sys/class/net/$l/mtu" 2>/dev/null)"
 frame "route"; case $ADDRESS in *:*) v=-6 ;; *) v=-4 ;; esac; ip -o $v route show default 2>/dev/null | sed -n 's/^default.* dev \([^ ]*\).*/\1/p'
 frame "resolv"; sed -n 's/^nameserver[[:blank:]]//p' "$RESOLV" 2>/dev/null
-# Bridged packets must pass the packet filter: the module is there, built in, or can be loaded.
+# Bridged packets must pass through netfilter, so br_netfilter must be loaded, built in or loadable.
 frame "bridge"; { [ -e /proc/sys/net/bridge/bridge-nf-call-iptables ] || modprobe -qn br_netfilter 2>/dev/null; } && echo yes || echo no
 frame "installer"; for c in apt-get dnf; do command -v $c; done 2>/dev/null
 frame "kernel"; cat /proc/sys/kernel/osrelease
 frame "systemd"; systemctl --version 2>/dev/null | head -n 1
-frame "nft"; nft --version 2>/dev/null || apt-cache policy nftables 2>/dev/null | grep Candidate # the one that will be installed
+frame "nft"; nft --version 2>/dev/null || apt-cache policy nftables 2>/dev/null | grep Candidate # the version to be installed
 frame "runtimes"; for s in $SOCKETS; do [ ! -S "$s" ] || echo "$s"; done
-# The unit of ufw is active also while ufw is switched off.
+# ufw's unit is active even while ufw is disabled.
 ufw=; ! command -v ufw >/dev/null || [ "$(ufw status 2>/dev/null | head -n 1)" != "Status: active" ] || ufw=ufw
 firewalld=; [ "$(systemctl is-active firewalld 2>/dev/null)" != active ] || firewalld=firewalld
 frame "active"; echo $ufw $firewalld
@@ -38,7 +40,7 @@ frame "firewalld"; [ -z "$firewalld" ] || {
 frame "selinux"; cat /sys/fs/selinux/enforce 2>/dev/null
 frame "readonly"; [ -w /usr ] || echo /usr
 frame "noplugindir"; d=$AT_VOLUME_PLUGINS; until [ -d "$d/" ]; do d=${d%/*}; done; [ "$d" = "$AT_VOLUME_PLUGINS" ] || [ -w "$d/" ] || echo yes
-# Of each folder, or the nearest one above it: free and all KiB, free and all inodes.
+# Free and total blocks and inodes for each directory, or for its nearest ancestor that exists.
 above() { d=$1; while [ ! -d "$d" ]; do d=${d%/*}; d=${d:-/}; done; echo "$d"; }
 frame "space"; for d in $DATA $ETCD; do stat -f -c "$d %S %a %b %d %c" "$(above "$d")" 2>/dev/null; done
 frame "links"; for d in $AT_KUBELET $ETCD; do [ ! -L "$d" ] || echo "$d"; done

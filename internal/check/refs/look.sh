@@ -1,14 +1,14 @@
-# Read-only. Prints which addresses files of this host name, and which of $GONE, in frames of host.Ask: a line
-# "KIND<TAB>LINE<TAB>WORD<TAB>FILE" each. Nothing else of the files leaves the host, but the clusters of kubeconfigs
-# (servers and CA certificates) and certificates. $ROOT: before the system's own paths, for tests.
+# Read-only. Searches configuration files for IP addresses and for the host names in $GONE, and prints "KIND<TAB>LINE<TAB>WORD<TAB>FILE"
+# for each match. The only other content that leaves the host is certificates, and the clusters section of kubeconfigs.
+# $ROOT: a prefix for system paths, for tests.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-# files PLACE...: the regular files there, none larger than a configuration is.
+# files PATH...: lists the regular files there that are small enough to be configuration files.
 files() { find -L "$@" -maxdepth 3 -type f -size -1024k ! -name '.*.sw?' ! -path '*.wants/*' 2>/dev/null | head -n 1000; }
-# of KIND PLACE...: "KIND FILE" each.
+# of KIND PATH...: prints "KIND FILE" for each of those files.
 of() { k=$1; shift; files "$@" | sed "s|^|$k |"; }
 homes=$(cut -d: -f6 "$ROOT"/etc/passwd 2>/dev/null | sort -u | grep '^/.' | sed "s|^|$ROOT|;s|\$|/.kube|")
 units() { files $AT_UNITS "$ROOT/usr/lib/systemd/system/$UNIT_ETCD.service" "$ROOT/lib/systemd/system/$UNIT_ETCD.service"; }
-# text: of the files named on stdin, those that are text and no kubeconfig.
+# text: filters the paths on stdin, keeping text files other than kubeconfigs.
 text() { while IFS= read -r f; do ! grep -qsI . "$f" || grep -qs '^clusters:' "$f" || printf '%s\n' "$f"; done; }
 # What units read or run: environment files, and the scripts and configuration files on their command lines.
 unit_inputs() {
@@ -71,7 +71,7 @@ words | head -n 3000 | gone=$GONE awk '
 		}
 		close(file)
 	}'
-# Of a kubeconfig only the clusters: users and their keys stay where they are.
+# Print only the clusters section of a kubeconfig, so that credentials stay on the host.
 files $AT_KUBERNETES/*.conf $AT_KUBERNETES/*.kubeconfig $AT_KUBELET_CONF $AT_KUBE_PROXY_CONF $AT_SCHEDULER_CONF $AT_CONTROLLER_MANAGER_CONF $homes | sort -u | head -n 100 |
 	while IFS= read -r f; do
 		grep -qs '^clusters:' "$f" || continue

@@ -1,4 +1,4 @@
-# Read-only. Prints a frame for each file that a helper gets of this host. Arguments: the units of components.
+# Read-only. Prints a frame for each of this host's files in the support bundle. Arguments: the components' units.
 # No key, kubeconfig, environment, audit log or log of a workload is read.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 frame "system.txt"

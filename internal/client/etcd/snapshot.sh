@@ -1,14 +1,15 @@
-# Snapshots on a host, by its layout and $at_etcd. Arguments: able | save | check | list, then the verb's own.
-# A snapshot is told in two lines: "<bytes> <unix time> <keys: yes|no>
-# <ok|bad|unread> <path>", then what etcdutl knows of it as JSON, or what is wrong.
+# Takes, checks and lists etcd snapshots. Needs the layout's variables and $at_etcd.
+# $1: require_etcdctl, save, check or list; the rest: that function's arguments.
+# Each snapshot is reported in two lines. The first is "BYTES UNIX_TIME HAS_KEYS(yes|no) ok|bad|unread PATH", and the second is its status
+# as JSON, or the error.
 set -u
 umask 077
-export NO_PROXY='*' no_proxy='*' # etcd is asked on its own host
+export NO_PROXY='*' no_proxy='*' # etcd is on this host
 verb=$1
 shift
 
-# place PROGRAM: where one of etcd's tools is. Where others have installed etcd, they are in its container, beside it, brought by quorate,
-# or on the path, and etcdutl may be nowhere.
+# find_tool NAME: prints the path of etcdctl or etcdutl. For an adopted etcd, they may be in its container, next to its binary, in
+# quorate's tools directory or on the PATH, and etcdutl may be missing.
 find_tool() {
 	for d in $AT_BIN $beside $AT_TOOLS; do [ ! -x "$d/$1" ] || { echo "$d/$1"; return; }; done
 	command -v "$1"
@@ -19,14 +20,13 @@ beside=
 done
 ctl=$(find_tool etcdctl) utl=$(find_tool etcdutl)
 
-# The reading must not be in etcd's way.
+# gently COMMAND...: runs a command at the lowest priority, so that it does not slow etcd down.
 gently() {
 	if command -v ionice >/dev/null 2>&1; then ionice -c 3 nice -n 19 "$@"; else nice -n 19 "$@"; fi
 }
 
-# sound prints what etcdutl knows of a file, or says on stderr why it is none.
-# etcd ends a snapshot with the SHA-256 of what stands before; etcdutl reads
-# the database, but not that sum. Before etcd 3.5 etcdctl did that; where neither can, the sum suffices.
+# verify FILE: prints a snapshot's status, or explains on stderr why it is invalid. A snapshot ends with the SHA-256 of its content, which
+# `etcdutl snapshot status` does not check. Before etcd 3.5, that command was part of etcdctl; if neither works, the checksum suffices.
 verify() {
 	[ -f "$1" ] || { echo "there is no such file" >&2; return 1; }
 	n=$(stat -L -c %s -- "$1") || return 1
@@ -37,7 +37,7 @@ verify() {
 	actual=$(gently head -c $((n - 32)) -- "$1" | sha256sum | cut -c 1-64) || return 1
 	expected=$(tail -c 32 -- "$1" | od -An -v -tx1 | tr -d ' \n') || return 1
 	[ "$actual" = "$expected" ] || { echo "it does not match its checksum: it was modified or corrupted after it was taken" >&2; return 1; }
-	if ! "$utl" version >/dev/null 2>&1; then # one that does not run says nothing about the file
+	if ! "$utl" version >/dev/null 2>&1; then # a broken etcdutl does not mean a broken snapshot
 		out=$(gently env ETCDCTL_API=3 "$ctl" snapshot status "$1" -w json 2>/dev/null | grep '^{.*"totalKey"' | tail -n 1)
 		echo "${out:-{\}}"
 		return
@@ -49,7 +49,7 @@ verify() {
 	printf '%s\n' "$out" | tail -n 1
 }
 
-# tell FILE VERDICT TEXT
+# report FILE VERDICT TEXT
 report() {
 	keys=no
 	[ -f "$1.keys.tar" ] && keys=yes
@@ -79,8 +79,8 @@ paced() {
 save() {
 	require_etcdctl
 	(umask 022 && mkdir -p -- "${1%/*}") && mkdir -p -- "$1" || exit 1
-	rm -f -- "$1"/[0-9]*T[0-9]*Z*.db.part # of one that was cut short: only one runs at a time
-	# On etcd's own disk it must leave etcd room to write.
+	rm -f -- "$1"/[0-9]*T[0-9]*Z*.db.part # left by an interrupted run; only one runs at a time
+	# A snapshot on etcd's own disk must leave enough space for etcd.
 	if [ "$(stat -c %d -- "$1")" = "$(stat -L -c %d -- "$AT_ETCD_DATA" 2>/dev/null)" ]; then
 		need=$(($(stat -c %s -- "$AT_ETCD_DATA/member/snap/db" 2>/dev/null || echo 0) / 1024 + $3))
 		free=$(df -Pk -- "$1" | awk 'NR == 2 { print $4 }')
@@ -101,7 +101,7 @@ save() {
 	sync -- "$f" "$1" || exit 1
 	trap - EXIT
 	report "$f" ok "$output"
-	# Only what bears our names is rotated.
+	# Rotate only the files that follow quorate's naming scheme.
 	ls -1t -- "$1"/[0-9]*T[0-9]*Z*.db | tail -n +$(($2 + 1)) | while IFS= read -r old; do rm -f -- "$old" "$old.keys.tar"; done
 }
 

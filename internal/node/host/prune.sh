@@ -1,7 +1,6 @@
 
-# prune_kept kept-root days most: of each path the newest copy stays, and the
-# newest MOST younger than so many DAYS. A folder with etcd's data, a snapshot or
-# keys that are nowhere else stays whole.
+# prune_kept ROOT DAYS COUNT: deletes old backups. For each path it keeps the newest copy, and those of the newest COUNT that are at most
+# DAYS old. A backup directory with etcd data, a snapshot or irreplaceable keys is kept entirely.
 prune_kept() {
 	[ -n "$K" ] || return 0
 	before=$(date -u -d "$2 days ago" +%Y%m%d) || return 0
@@ -17,5 +16,5 @@ prune_kept() {
 				if (copy > 1 && !(d in whole) && (copy > most || substr(d, 1, 8) < before)) print line[n]
 			}
 		}' | while IFS= read -r f; do rm -f -- "$1/$f"; done
-	find "$1" -mindepth 1 -type d -empty -mmin +60 -delete # not one that somebody is about to fill
+	find "$1" -mindepth 1 -type d -empty -mmin +60 -delete # a newer one may be about to be filled
 }

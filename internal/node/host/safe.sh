@@ -1,7 +1,7 @@
-# Writing where somebody may have left a link, a pipe or a device. Needs `die TEXT`.
+# Functions for writing to paths where another user may have placed a symlink, a pipe or a device. They need `die MESSAGE`.
 
-# own_way PATH...: no folder on the way is a link that somebody else than root made. One of root's is the
-# administrator's, who may have moved a folder to another disk.
+# check_links PATH...: exits if any component of a path is a symlink owned by another user. Root's symlinks are allowed, because an
+# administrator may have moved a directory to another disk.
 check_links() {
 	for w; do
 		while [ -n "$w" ] && [ "$w" != / ]; do
@@ -16,7 +16,7 @@ check_links() {
 	done
 }
 
-# plain FILE...: what is no file of its own gives way to one: links, pipes, devices. Where they lead is left alone.
+# remove_special FILE...: removes those that are symlinks, pipes, sockets or devices. The target of a symlink is left alone.
 remove_special() {
 	for w; do
 		if [ -L "$w" ] || { [ -e "$w" ] && [ ! -f "$w" ] && [ ! -d "$w" ]; }; then rm -f -- "$w" || die "$w: cannot be removed"; fi

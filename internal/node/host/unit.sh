@@ -1,12 +1,13 @@
-# Runs a command as a transient unit. Arguments: unit, run folder, seconds it
-# may take (0: no limit), bytes of the command, whether there is input.
-# stdin: the command (shell text), then the input.
+# Runs a command as a transient unit.
+# $1: the unit; $2: the runtime directory; $3: the time limit in seconds, or 0; $4: the command's length in bytes; $5: "yes" if it has
+# input.
+# stdin: the command as shell code, followed by its input.
 #
-# The answer's parts: state tells in lines "wait" while an earlier run goes on,
-# and "started"; result is "<EXIT_CODE> <EXIT_STATUS> <SERVICE_RESULT>"; stdout
-# and stderr are what the command printed. The unit belongs to systemd and reads and writes files only: nothing
-# of it hangs on this connection. This script itself ends by SIGPIPE at the next
-# "wait" when nobody listens any more, so a lost waiter starts nothing.
+# The frame "state" has lines "wait" while an earlier run is in progress, and then "started". The frame "result" is "EXIT_CODE EXIT_STATUS
+# SERVICE_RESULT", and "stdout" and "stderr" are the command's output.
+#
+# The unit reads and writes only files, so it survives a lost connection. This script then gets SIGPIPE at its next "wait", and so does not
+# start the command later.
 set -u
 umask 077
 unit=$1 base=$2/$1 limit=$3
@@ -17,7 +18,7 @@ die() {
 check_links "$2"
 remove_special "$base"
 mkdir -p -- "$base" && dir=$(mktemp -d "$base/run.XXXXXX") || exit 1
-# What earlier runs left that nobody read: ended an hour ago.
+# Delete results that have not been collected for an hour.
 for d in "$base"/run.*; do
 	[ -e "$d/result" ] && [ -n "$(find "$d/result" -mmin +60)" ] && rm -rf -- "$d"
 done
@@ -44,7 +45,7 @@ while :; do
 		continue
 		;;
 	esac
-	# systemd takes a name once, so of two that come here one goes on.
+	# Unit names are unique, so only one of two concurrent runs can start.
 	systemd-run "$@" /bin/sh "$dir/cmd" "$dir" 2>"$dir/start" &
 	pid=$!
 	while kill -0 $pid 2>/dev/null && [ ! -e "$dir/began" ] && [ ! -e "$dir/result" ]; do sleep 0.02; done

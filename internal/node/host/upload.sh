@@ -1,4 +1,4 @@
-# Receives a large file. `look` says what is there, `take` receives the rest.
+# Receives a large file. `upload_state` reports how much of it has arrived, and `receive` appends the rest.
 set -u
 umask 077
 
@@ -7,16 +7,15 @@ die() {
 	exit 1
 }
 
-# alone FILE: what unpacks for a connection that broke may still write into it, also once it has its final name.
-# It holds a lock; if it does not end soon it keeps its file, and a new one is begun.
+# await_writer FILE: the decompressor of a broken connection may still write to the file, even after it is renamed. It holds a lock; unless
+# it releases that soon, the file is unlinked and the upload starts over.
 await_writer() {
 	command -v flock >/dev/null && [ -f "$1" ] || return 0
 	exec 8>>"$1" || exit 1
 	flock -w 3 8 || rm -f -- "$1" || exit 1
 }
 
-# look path size sha256 mode: prints "done", or the unpacker and, when there is
-# one, the size and digest of what an earlier try left.
+# upload_state PATH SIZE SHA256 MODE OWNER: prints "done", or else the decompressor and the size and digest of any partial upload.
 upload_state() {
 	check_links "${1%/*}"
 	remove_special "$1" "$1.partial"
@@ -40,7 +39,7 @@ upload_state() {
 	fi
 }
 
-# take path from-start sha256 mode owner unpacker: stdin is the rest, packed.
+# receive PATH RESTART(yes|no) SHA256 MODE OWNER DECOMPRESSOR: reads the rest of the file from stdin, compressed.
 receive() {
 	dir=${1%/*}
 	check_links "$dir"
@@ -50,7 +49,7 @@ receive() {
 	exec 7>>"$1.partial" || exit 1
 	! command -v flock >/dev/null || flock -n 7 || { echo "$1: another process is uploading it" >&2 && exit 1; }
 	if ! output=$("$6" -dcq 2>&1 >&7); then
-		# A full disk must not stay full; anything else can be resumed.
+		# Free the space if the disk is full. After any other failure, the upload can be resumed.
 		case $output in *"No space left"*) rm -f -- "$1.partial" ;; esac
 		echo "$output" >&2
 		exit 1

@@ -1,12 +1,9 @@
-# Replaces files: `have` all, `stage` each (content on stdin, in order), `arrived`
-# all, `keep` each, `flush`, `place` each. Nothing is changed before the first
-# `place`. A process takes a busy host 10 ms and more, so that one serves all
-# files where it can, and none is started for what the shell can see.
+# Functions that replace files atomically. writeCalls in write.go calls them in this order: lock, read_existing, stage, verify_staged,
+# back_up, flush, place, sync_dirs. No target changes before the first `place`. Starting a process is slow on a busy host, so they prefer
+# builtins, and pass all files to one command.
 #
-# A file is staged beside its target, as .quorate-<name>: only there is the
-# rename sure to be atomic (the same mount) and the security label right.
-# kubelet ignores names with a leading dot in its manifests folder, and so do
-# the conf.d and unit folders we write to.
+# A file is staged next to its target, as .quorate-NAME, so that it is on the same mount and gets the right security label. The kubelet
+# ignores manifests whose names start with a dot, as do the readers of the conf.d and unit directories that quorate writes to.
 set -u
 umask 077
 K= placed=0 sums= modes=
@@ -18,14 +15,14 @@ die() {
 	exit 1
 }
 
-# tmp_of path: sets dir and tmp.
+# tmp_of PATH: sets $dir to its directory, and $tmp to its staging path.
 tmp_of() {
 	dir=${1%/*}
 	tmp=$dir/.quorate-${1##*/}
 	dir=${dir:-/}
 }
 
-# finish: trap at the end, whatever came.
+# finish: the exit trap. Removes the staged files, and also the backups if nothing was replaced.
 finish() {
 	all rm_tmp
 	[ -z "$K" ] || [ $placed -gt 0 ] || rm -rf -- "$K"
@@ -42,12 +39,12 @@ remove() {
 	if [ -e "$1" ] || [ -L "$1" ]; then rm -f -- "$1"; fi
 }
 
-# folder path: makes it with its parents.
+# make_dir PATH: creates a directory and its parents.
 make_dir() {
 	[ -d "$1" ] || mkdir -p -- "$1" || die "$1: cannot create the directory"
 }
 
-# lock rundir: one writer a host at a time, where flock is installed.
+# lock DIR: allows one writer at a time on the host, if flock is installed.
 lock() {
 	command -v flock >/dev/null || return 0
 	check_links "$1"
@@ -57,7 +54,7 @@ lock() {
 	flock -w 30 9 || die "another operator has been writing files for 30 s: see who holds $1/write.lock"
 }
 
-# have path...: what is there of it, in lines of sha256sum and stat.
+# read_existing PATH...: sets $sums and $modes to the output of sha256sum and stat for those that are regular files.
 read_existing() {
 	n=$#
 	while [ $n -gt 0 ]; do
@@ -70,17 +67,17 @@ read_existing() {
 	modes=$(stat -c '0%a %U:%G %n' -- "$@")
 }
 
-# among lines line
+# has_line TEXT LINE
 has_line() {
 	case $NL$1$NL in *"$NL$2$NL"*) ;; *) return 1 ;; esac
 }
 
-# stage mode owner parent-umask size sha256 path
+# stage MODE OWNER PARENT_UMASK SIZE SHA256 PATH: reads the content from stdin, and stages it unless the target already has it.
 stage() {
 	tmp_of "$6"
 	check_links "$dir"
 	remove "$tmp"
-	if [ ! -L "$6" ] && [ -e "$6" ]; then # a link is replaced, whatever it leads to
+	if [ ! -L "$6" ] && [ -e "$6" ]; then # a symlink is replaced, whatever it points to
 		[ ! -d "$6" ] || die "$6: is a directory"
 		[ -f "$6" ] || die "$6: is not a regular file; check what it is for, and remove it"
 		if has_line "$sums" "$5  $6"; then
@@ -94,12 +91,12 @@ stage() {
 	head -c "$4" >"$tmp" || die "$6: new content cannot be written"
 	set +C
 	umask 077
-	# As root it is root's: that of / is seen without asking who we are.
+	# Skip chown if the file has the same owner and group as /, which belongs to root.
 	{ [ "$2" = root:root ] && [ -O / ] && [ -G / ] && [ -O "$tmp" ] && [ -G "$tmp" ]; } || chown -- "$2" "$tmp" || die "$6: owner $2 cannot be set"
 	case $1 in 0600 | 0644) ;; *) chmod -- "$1" "$tmp" ;; esac || die "$6: mode $1 cannot be set"
 }
 
-# arrived sha256 path ...: what was staged is what was sent.
+# verify_staged SHA256 PATH ...: checks the digests of the staged files.
 verify_staged() {
 	n=$(($# / 2)) want=
 	while [ $n -gt 0 ]; do
@@ -115,15 +112,15 @@ verify_staged() {
 	sums=$(sha256sum -- "$@") || die "the received files cannot be read"
 	for f; do
 		sum=${sums%%"$NL"*} sums=${sums#*"$NL"} one=${want%% *} want=${want#* }
-		sum=${sum#\\} # before a name that has one
+		sum=${sum#\\} # sha256sum starts the line with a backslash if it has escaped the name
 		[ "${sum%% *}" = "$one" ] || die "${f%/*}/${f##*/.quorate-}: the received content differs from what was sent"
 	done
 }
 
-# keep kept-root path: prints where the old file was kept, or an empty line.
+# back_up ROOT PATH: backs up a file that is about to be replaced. Prints the backup's path, or an empty line.
 back_up() {
 	tmp_of "$2"
-	if [ ! -e "$tmp" ] || [ ! -f "$2" ]; then # of a link to a device there is nothing to keep
+	if [ ! -e "$tmp" ] || [ ! -f "$2" ]; then # a symlink to a device has no content to back up
 		echo
 		return
 	fi
@@ -133,9 +130,9 @@ back_up() {
 	echo "$K$2"
 }
 
-# keep_dir kept-root: sets K to a new folder named for the time.
+# make_backup_dir ROOT: creates a directory named after the current time, and sets $K to it.
 make_backup_dir() {
-	(umask 022 && make_dir "${1%/*}") || exit 1 # services find their programs below it
+	(umask 022 && make_dir "${1%/*}") || exit 1 # services need access to their binaries below it
 	make_dir "$1"
 	at=$1/$(date -u +%Y%m%dT%H%M%SZ) n=1 K=$1/none
 	new=$at
@@ -146,7 +143,7 @@ make_backup_dir() {
 	K=$new
 }
 
-# flush path...: what was staged and kept is on disk before anything is placed.
+# flush PATH...: syncs the staged files and the backups to disk.
 flush() {
 	n=$#
 	while [ $n -gt 0 ]; do
@@ -159,11 +156,11 @@ flush() {
 	[ $# -eq 0 ] || sync -- "$@" 2>/dev/null || sync
 }
 
-# place mode owner path
+# place MODE OWNER PATH: renames the staged file over its target, or else corrects the target's owner and mode.
 place() {
 	tmp_of "$3"
 	if [ ! -e "$tmp" ]; then
-		# Not without need: by its ctime it is told who has read the file.
+		# Only if they differ, because a new ctime suggests that running services have not read the file.
 		has_line "$modes" "$1 $2 $3" || { chown -- "$2" "$3" && chmod -- "$1" "$3"; } || die "$3: owner $2, mode $1 cannot be set"
 	elif mv -fT -- "$tmp" "$3"; then
 		placed=$((placed + 1))
@@ -172,7 +169,7 @@ place() {
 	fi
 }
 
-# settle path...: the renames are on disk too.
+# sync_dirs PATH...: syncs the renames to disk.
 sync_dirs() {
 	n=$#
 	while [ $n -gt 0 ]; do

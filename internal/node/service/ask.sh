@@ -1,8 +1,10 @@
-# ask NAME SECONDS URL [CERT KEY] notes what a running service is to be asked, ask_all asks all of it with one curl, and said NAME
-# prints an answer: nothing when there was none. The options are on stdin, for they hold the mark. ask_named NAME SECONDS
-# CA AT URL asks the server at AT, as CA and URL's name say who it is; said NAME is the HTTP code then, 000 when there
-# was none. It must be the last: who fails before it begins may leave out its mark. A proxy of the host's environment takes
-# no part: what runs here is asked here.
+# Sends HTTP requests to the host's own services, with one curl process and without any HTTP proxy.
+#
+# request NAME SECONDS URL [CERT KEY]: queues a request.
+# request_named NAME SECONDS CA ADDRESS URL: queues a request to ADDRESS, and verifies the certificate against the CA and the URL's host
+# name. Its response is the HTTP status, or 000. It must be queued last, because curl may omit the delimiter if it fails early.
+# send_requests: sends the queued requests. curl reads its options from stdin, because they contain the secret frame delimiter.
+# response NAME: prints a response, or nothing if there was none.
 NL='
 '
 requested= options=

@@ -1,5 +1,5 @@
-# Waits until $NAMES run and $URLS answer well, for $WAIT_SECONDS at most. What does not tell when it is ready ($YOUNG) has lived for
-# a second then.
+# Waits until the processes in $NAMES are running and the $URLS respond with success, for about $WAIT_SECONDS seconds. $YOUNG is set if a
+# service does not signal readiness; that gets one more second, so that it counts as up.
 n=$((WAIT_SECONDS * 2))
 while [ $n -gt 0 ]; do
 	n=$((n - 1)) waits=

@@ -1,7 +1,6 @@
-# copies USER OWNER MODE FROM TO ...: makes the user, and its copy of each file of root's.
-# A copy that is true stays; another is replaced by a rename, so that who reads
-# it never finds half a file. With $LATER a file that is missing is left out.
-# One process serves all files where it can: each takes a busy host 10 ms and more.
+# copies USER OWNER MODE FROM TO ...: creates the user, and gives it a copy of each root-owned file. A copy that is up to date is left
+# alone; any other is replaced by a rename, so that readers never see a partial file. If $LATER is set, missing sources are skipped.
+# Commands take all files at once where possible, because starting a process is slow on a busy host.
 copies() {
 	user=$1 owner=$2 mode=$3
 	shift 3
@@ -14,7 +13,7 @@ copies() {
 			shift
 			n=$((n - 1))
 		done
-		[ $# = 0 ] || stat -c '%U:%G %a %n' "$@" || : # one may have gone
+		[ $# = 0 ] || stat -c '%U:%G %a %n' "$@" || : # a file may have been deleted meanwhile
 	)
 	umask 077
 	set -C

@@ -1,7 +1,6 @@
-# digests FILE...: a line "SHA256 FILE" for each that can be read. What was read
-# is remembered by device, inode, size and ctime: no user can set a ctime, and
-# reading all programs takes seconds. Needs $AT_RUN. With $digests_for, no file is begun
-# after so many seconds: the next call goes on with it.
+# digests FILE...: prints "SHA256 FILE" for each readable file. Hashing all binaries takes seconds, so digests are cached in $AT_RUN by
+# device, inode, size and ctime, which users cannot set. If $digests_for is set, uncached files are skipped after that many seconds, and
+# left for the next call.
 digests() {
 	[ $# -gt 0 ] || return 0
 	IFS=. read -r began _ </proc/uptime

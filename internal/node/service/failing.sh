@@ -1,4 +1,4 @@
-# failing_units prints component, unit and program of each enabled unit of Kubernetes or etcd that has failed, or waits for its next start.
+# failing_units: prints the component, unit and binary of each enabled Kubernetes or etcd unit that has failed or is waiting to restart.
 failing_units() {
 	systemctl list-units --plain --no-legend --type=service --state=failed,activating 2>/dev/null | while read -r u l; do
 		e=$(systemctl show -p ExecStart --value "$u") e=${e#*path=} e=${e%% *}

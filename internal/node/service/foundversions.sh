@@ -1,5 +1,5 @@
-# Programs that others have installed ($FOUND) leave no stamp. Each file is asked once for its version, with no more rights
-# than its owner has: the one that runs, or else the one that the unit would start. Nothing is remembered on a host without a mark.
+# Prints the version, arguments and configuration of the adopted units in $FOUND, which have no stamp. The version comes from the running
+# binary, or else the one in ExecStart, which is run as its owner. It is cached, but only on a host that has the marker file.
 for n in kube-apiserver:$UNIT_API_SERVER kube-controller-manager:$UNIT_CONTROLLER_MANAGER kube-scheduler:$UNIT_SCHEDULER \
 	kubelet:$UNIT_KUBELET kube-proxy:$UNIT_KUBE_PROXY etcd:$UNIT_ETCD; do
 	u=${n#*:} n=${n%%:*} key= v=

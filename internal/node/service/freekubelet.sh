@@ -1,7 +1,8 @@
-# The pod of etcd is replaced. Its kubelet first deletes the old one from the API, through the API server beside it, which
-# waits for etcd: nothing would happen for half a minute (kubernetes/kubernetes#139502). So the API server, which cannot
-# serve now, ends as often as the new etcd is not there; the kubelet starts it again. Until then its clients have 8 s to go
-# where their load balancers lead them. $1: crictl, $2: the old etcd, $3 and $4: the names of the two.
+# Breaks a deadlock while the etcd pod is replaced. The kubelet first deletes the old pod through the local API server, which waits for
+# etcd, so nothing would happen for half a minute (kubernetes/kubernetes#139502). That API server cannot serve anyway, so it is stopped, up
+# to five times, until the new etcd runs; the kubelet restarts it. Its clients first get 8 s to fail over.
+# $1: the crictl command; $2: the PID of the old etcd; $3, $4: the pod names of etcd and the API server.
+# This text is passed to systemd-run, like workloads.sh.
 while kill -0 "$2" 2>/dev/null; do sleep 0.5; done
 for i in 8 3 3 3 3; do
 	sleep $i

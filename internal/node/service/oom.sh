@@ -1,7 +1,7 @@
 # Sets the OOM scores of running services. Arguments: pairs of a unit's name and its score.
 
-# adjust PID SCORE: a score that somebody else has set stays. Like systemd, this ignores
-# a host that may not lower scores, such as a container.
+# adjust PID SCORE: sets a score that is still at its default. Like systemd, it ignores failures on a host that may not lower scores, such
+# as a container.
 adjust() {
 	if [ "$(cat "/proc/$1/oom_score_adj")" = 0 ]; then echo "$2" >"/proc/$1/oom_score_adj" || true; fi
 } 2>/dev/null

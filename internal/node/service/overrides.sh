@@ -1,4 +1,4 @@
-# What may override the definitions of $SERVICES. The kubelet reads every file whose name does not start with a dot.
+# Prints the files that may override the definitions of $SERVICES. The kubelet reads every manifest whose name does not start with a dot.
 i=0
 for f in "$AT_MANIFESTS"/*; do
 	[ -f "$f" ] || continue

@@ -1,4 +1,4 @@
-# Which of $SERVICES the kubelet runs as static pods. Only where there is a manifest, or one is wanted ($PODS).
+# Prints which of $SERVICES run as static pods. Processes are searched only if a manifest exists or is desired ($PODS).
 pods= unsettled= argvs= names= bundles=
 for n in $SERVICES; do
 	names="$names${names:+|}$n"
@@ -7,7 +7,8 @@ done
 frame "manifests"; set --; for n in $pods; do echo "$n"; set -- "$@" "$AT_MANIFESTS/$n.yaml"; done
 frame "podversions"
 [ $# = 0 ] || awk '/name: QUORATE_VERSION/ { f = FILENAME; sub(/.*\//, "", f); sub(/\.yaml$/, "", f); getline; sub(/^ *value: */, ""); print f, $0 }' "$@" 2>/dev/null
-# contained PID: it runs in a container, whose id is $id. With cgroup v2 crun, which is CRI-O's default, makes a group "container" in its scope.
+# contained PID: succeeds if the process runs in a container, and sets $id to its ID. With cgroup v2, crun (CRI-O's default) creates a
+# cgroup named "container" inside the scope.
 # containerd puts a colon before the id if only the kubelet uses the systemd cgroup driver.
 contained() {
 	while IFS= read -r l; do
@@ -16,7 +17,7 @@ contained() {
 	done 2>/dev/null <"/proc/$1/cgroup"
 	return 1
 }
-# service COMM: sets n to the service of which the kernel knows so much of the name.
+# service COMM: sets $n to the service with that process name, which the kernel truncates to 15 characters.
 service() {
 	for n in $SERVICES; do
 		l=$n
@@ -31,7 +32,7 @@ if [ -n "$pods$PODS" ]; then
 	read -r uptime l </proc/uptime
 	for f in $(grep -zlsE "^(/.*/)?($names)\$" /proc/[0-9]*/cmdline); do
 		p=${f#/proc/} p=${p%/cmdline}
-		# Its own program, in a container.
+		# The process must be the component's binary, and run in a container.
 		read -r comm 2>/dev/null <"/proc/$p/comm" && service "$comm" && contained "$p" || continue
 		! is_workload "$p" "$n" || continue
 		read -r l 2>/dev/null <"/proc/$p/stat" || continue
@@ -41,14 +42,14 @@ if [ -n "$pods$PODS" ]; then
 		began="$began$n=${20} " argvs="$argvs $f" up="$up$n.service " active="$active$n.service "
 		environs="$environs /proc/$p/environ" cmdlines="$cmdlines $f"
 	done
-	# How often it was begun matters only while it is young, or away.
+	# The restart count matters only for a pod that has just started or is not running.
 	for n in $pods; do
 		l=${began##* $n=}
 		case $began in *" $n="*) [ $((${uptime%.*} - ${l%% *} / 100)) -ge 15 ] || unsettled="$unsettled $n" ;; *) unsettled="$unsettled $n" ;; esac
 	done
 fi
 frame "argv"; [ -z "$argvs" ] || grep -zHs '' $argvs | tr '\0' '\n'
-# The images that run: a manifest says only which one is to run.
+# The running images may differ from those in the manifests.
 frame "podimages"; [ -z "$bundles" ] || grep -ohs '"io.kubernetes.cri.image-name":"[^"@]*"' $bundles
 frame "containers"
 if [ -n "$unsettled" ] && is_active $UNIT_CONTAINERD; then

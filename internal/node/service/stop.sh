@@ -1,7 +1,6 @@
-# stop_services NAME...: stops services until something starts them again. An
-# API server is killed: its etcd is about to go, and it would try for a minute to
-# end in good order. The manifest of a static pod is kept below the folder $k,
-# for the kubelet runs what lies in its place; a link says where. Needs the layout's variables.
+# stop_services NAME...: stops units and static pods. An API server is killed, because its etcd is about to stop and a graceful shutdown
+# would then take a minute. A static pod's manifest is moved below the backup directory $k, which the caller sets, and a link in
+# $AT_STOPPED points to it. Needs the layout's variables.
 stop_services() {
 	units=
 	forget_pods "$@" || return 1
@@ -9,7 +8,7 @@ stop_services() {
 		if [ -e "$AT_MANIFESTS/$n.yaml" ]; then
 			move_manifest_aside "$n" && remove_pods "$n" || return 1
 		elif no_unit "$n"; then
-			remove_pods "$n" || return 1 # its manifest was moved by a run that was cut short
+			remove_pods "$n" || return 1 # an interrupted run has already moved its manifest
 		else
 			[ "$n" != "$UNIT_API_SERVER" ] || systemctl kill -s KILL "$n.service" || true
 			units="$units $n.service"
@@ -34,13 +33,13 @@ forget_pods() {
 	[ -z "$moved" ] || systemctl try-restart "$UNIT_KUBELET.service"
 }
 
-# no_unit NAME: systemd knows none, nor runs one whose file is gone.
+# no_unit NAME: succeeds if systemd has no such unit, not even a running one whose file was deleted.
 no_unit() {
 	[ "$(systemctl show -p LoadState "$1.service")" = LoadState=not-found ] || return 1
 	case $(systemctl show -p ActiveState "$1.service") in ActiveState=inactive | ActiveState=failed) ;; *) return 1 ;; esac
 }
 
-# static_pods NAME: prints the pods of a manifest, without those from the API whose names begin alike.
+# static_pods NAME: prints the pods of a manifest, but not pods from the API whose names have the same prefix.
 static_pods() {
 	ids=$(runtime pods -q --namespace kube-system --name "^$1-") || return 1
 	for id in $ids; do
@@ -49,11 +48,11 @@ static_pods() {
 	done
 }
 
-# end_pods NAME: removes the static pods of a manifest that is gone. The kubelet
-# does the same meanwhile, so that one may be gone when its turn comes.
+# remove_pods NAME: removes the static pods of a manifest that was moved away. The kubelet removes them concurrently, so a pod may
+# disappear before crictl gets to it.
 remove_pods() {
 	tries=0
-	if [ -z "$crictl" ]; then # its kubelet ends them alone
+	if [ -z "$crictl" ]; then # wait for the kubelet to stop them
 		while own_pids "$1" >/dev/null; do
 			tries=$((tries + 1))
 			[ $tries -le 90 ] || { echo "$1 does not stop: the kubelet is not running, or this host needs crictl (cri-tools)" >&2; return 1; }
@@ -79,8 +78,7 @@ cri=${docker:-unix://$AT_CONTAINERD_SOCKET}
 [ ! -f $AT_RUNTIME ] || cri=$(grep '^unix:' $AT_RUNTIME)
 runtime() { "$crictl" -r "$cri" -i "$cri" "$@"; }
 
-# service_state NAME: systemd's word for a unit; "static pod" where there is a
-# manifest, for the kubelet runs what lies there.
+# service_state NAME: prints "static pod" if there is a manifest, and otherwise the unit's active state.
 service_state() {
 	if [ -e "$AT_MANIFESTS/$1.yaml" ]; then echo "static pod"; else systemctl is-active "$1.service" || true; fi
 }

@@ -1,10 +1,10 @@
-# How the units of $SERVICES run.
-# systemd is asked only for those that have a file or run: it gives all it knows of a unit, which takes 3 ms each.
+# Prints the state of the units in $SERVICES.
+# Only units that have a file or are running are queried, because systemd sends all properties of each, which takes 3 ms.
 known() {
-	[ -L "/run/systemd/units/invocation:$1" ] || [ ! -d /run/systemd/units ] && return # only old systemds lack the folder
+	[ -L "/run/systemd/units/invocation:$1" ] || [ ! -d /run/systemd/units ] && return # old systemd versions lack the directory
 	unit_file "$1"
 }
-# unit_file UNIT: sets $unit_file to where it lies, the one that counts.
+# unit_file UNIT: sets $unit_file to the path of the unit file that takes precedence.
 unit_file() {
 	for d in /etc /run /usr/local/lib /usr/lib /lib; do
 		unit_file=$d/systemd/system/$1
@@ -21,7 +21,7 @@ frame "unasked"; S=; [ -z "$UNITS" ] || S=$(show_units /dev/null) || { sleep 1; 
 frame "uptime"; read -r l </proc/uptime; echo "$l"
 frame "clock"; [ -z "$ONCE" ] || date +%s.%N
 frame "units"; printf '%s\n' "$S"
-# The running units and their processes, with one pass of the shell's own.
+# Collect the running units and their processes in one pass, with builtins only.
 up=' ' active=' ' environs= cmdlines= pid= id= state=
 while IFS='=' read -r k v; do
 	case $k in

@@ -1,4 +1,4 @@
-# unit_files UNIT... prints for each what systemd says of it, and then the files that they are made of.
+# unit_files UNIT...: prints the properties of each unit, and then their unit files, drop-ins and environment files. Sets $files to those.
 unit_files() {
 	files=
 	for u; do

@@ -1,4 +1,4 @@
-# Those who wrote the units may let a server listen on the host's own address only; etcd's listener on loopback may be one without TLS.
+# An adopted unit may listen only on the host's own address, and etcd's loopback listener may not use TLS.
 own=$(ss -Hltn "( sport = :$PORT_API_SERVER or sport = :$PORT_ETCD_CLIENT )" 2>/dev/null)
 # A load balancer may have the API server's port on loopback. Until the server listens, requests must not reach other hosts through that.
 case $own in *" $at_api:$PORT_API_SERVER "*)

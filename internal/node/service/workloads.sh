@@ -1,10 +1,10 @@
 # shellcheck shell=sh
-# Workloads may run etcd, kube-apiserver or a load balancer, too. These functions tell them from the components of the node.
+# Workloads may run etcd, kube-apiserver or a load balancer, too. These functions distinguish them from the components of the node.
 # This text is also passed to systemd-run, so it must contain neither single quotes nor variables in braces.
 
 # is_workload PID NAME: the process has a network namespace of its own, or its pod was created through the API. The UID of such a pod has
 # hyphens, whereas a static pod gets a plain hash unless its manifest sets a UID. The host itself may be a pod.
-# A DaemonSet of kube-proxy, kube-vip or Keepalived serves the node, so it is no workload.
+# A DaemonSet of kube-proxy, kube-vip or Keepalived serves the node, so it does not count as a workload.
 is_workload() {
 	[ ! -e "/proc/$1/ns/net" ] || [ "/proc/$1/ns/net" -ef /proc/self/ns/net ] || return 0
 	case $2 in kube-proxy | kube-vip | keepalived) return 1 ;; esac

@@ -1,4 +1,4 @@
-# Fetches files from another host's give.sh. $1: its ADDRESS:PORT, $2…: "SHA256 MODE PATH" of each, in its order.
+# Downloads files from give.sh on another host. $1: its ADDRESS:PORT; the rest: "SHA256 MODE PATH" for each file, in the server's order.
 die() {
 	echo "$1" >&2
 	exit 1
@@ -16,7 +16,7 @@ for f; do
 		curl -qgsSK - --noproxy '*' --connect-timeout 3 --speed-limit 1000 --speed-time 20 -o "$f.handed"; do
 		code=$?
 		[ $n = 0 ] && [ ! -s "$f.handed" ] || exit 1
-		# It may not listen yet, for a moment.
+		# The server may not be listening yet. curl exits with 7 if it cannot connect.
 		[ $code = 7 ] && [ $late -lt 30 ] || exit 7
 		late=$((late + 1))
 		sleep 0.1

@@ -1,12 +1,12 @@
-# One fault, as a unit of its own. "hold" makes it and lasts as long as quorate shows that it
-# lives; systemd calls "undo" however that ends. Nothing of it outlives a reboot.
-# From quorate: ACTION, ID, UNIT or PID or PODS (what it is done to), ALL (every process of the
-# unit), UNITS (all that ran before), DEVICE, PEERS, VIP, SILENCE.
+# Runs one fault in a transient unit. "hold" injects it, and keeps running until quorate has sent no heartbeat for $SILENCE seconds.
+# systemd runs "undo" however the unit stops. No fault survives a reboot.
+# quorate sets ACTION and ID; the target in UNIT, PID or PODS; ALL, to include every process of the unit; UNITS, the units that were
+# running before; and DEVICE, PEERS and VIP for network faults.
 set -eu
 cd "${0%/*}"
 table=quorate_drill_$ID
 
-# pids are those of the service now: a user's pod may run a program of the same name.
+# pids: prints the target's current processes. It matches the cgroup too, because a workload may run a binary of the same name.
 pids() {
 	if [ -n "$UNIT" ] && [ -z "$ALL" ]; then
 		systemctl show -p MainPID --value "$UNIT" | grep -vx 0 || true
@@ -18,7 +18,7 @@ pids() {
 }
 signal() { for p in $(pids); do kill "-$1" "$p" 2>/dev/null || true; done; }
 
-# files_up_to sets how far the service can write into files. Its own user may always do that.
+# limit_file_size LIMIT: sets the target's file size limit. It first tries as the process's own user, who needs no capability for that.
 limit_file_size() {
 	for p in $(pids); do
 		setpriv --reuid "$(stat -c %u "/proc/$p")" --regid "$(stat -c %g "/proc/$p")" --clear-groups prlimit --pid "$p" "--fsize=$1:" ||
@@ -26,7 +26,7 @@ limit_file_size() {
 	done
 }
 
-# drop loses packets on the cluster's interface, except for SSH and what keeps addresses alive.
+# drop: drops packets on the cluster's interface, except for SSH, DHCP and IPv6 neighbor discovery.
 drop() {
 	ssh=$({ echo 22; ss -Htanp | awk '/"(sshd|dropbear)/ {sub(/.*:/, "", $4); print $4}'; } | sort -u | paste -sd,)
 	spare="udp dport { 67, 68, 546, 547 } accept; icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert, nd-router-advert } accept"
@@ -43,20 +43,20 @@ drop() {
 			chain out { type filter hook postrouting priority -300; oifname != \"$DEVICE\" accept; tcp sport { $ssh } accept; $spare; $to
 			}
 		}"
-		# Who is cut off does not answer for a virtual address either.
+		# An isolated host must not respond for the virtual IP either.
 		case $VIP in
 		*:*) echo "insert rule inet $table out ip6 saddr $VIP drop" ;;
 		?*) echo "table arp $table { chain out { type filter hook output priority 0; arp saddr ip $VIP drop; }; }" ;;
 		esac
 	} | nft -f -
-	# Announcements pass by all of that. Kernels before 5.16 cannot stop them.
+	# Announcements of the virtual IP bypass those hooks. Dropping them needs the egress hook of Linux 5.16.
 	[ -z "$VIP" ] || {
 		case $VIP in *:*) rule="ip6 saddr $VIP drop" ;; *) rule="arp saddr ip $VIP drop" ;; esac
 		echo "table netdev $table { chain out { type filter hook egress device \"$DEVICE\" priority 0; $rule; meta l4proto 112 drop; }; }" | nft -f - || true
 	}
 }
 
-# set_clock counts from the boot, so that it can be repeated.
+# set_clock OFFSET: computes the time from the recorded boot time, so that it is idempotent.
 set_clock() { date -s "@$(awk -v boot="$(cat boot)" -v by="$1" '{printf "%.2f", boot + $1 + by}' /proc/uptime)" >/dev/null; }
 
 inject() {
@@ -118,7 +118,7 @@ undo)
 		[ ! -s boot ] || set_clock 0
 		[ ! -s clocks ] || xargs systemctl start --no-block <clocks ;;
 	esac
-	# Units of others may not restart by themselves, or stop with one that they require.
+	# Adopted units may not restart automatically, or may have stopped along with a unit that they require.
 	[ -z "$UNITS" ] || { systemctl reset-failed $UNITS || true; systemctl start --no-block $UNITS; }
 	[ -e made ] || [ ! -s said ] || cp said $AT_RUN/drill.said
 	rm -rf "$PWD" ;;

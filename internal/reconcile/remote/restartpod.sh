@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Ends the process of the static pod $1, and waits until the kubelet has started another one. A kubelet doubles its delay each time that
-# a container exits within ten minutes, and forgets that when it restarts.
+# Terminates the process of the static pod $1, and waits until the kubelet has started another one. A kubelet doubles its backoff each time
+# that a container exits within ten minutes; restarting the kubelet resets it.
 for old in $(own_pids "$1"); do
 	kill "$old" || continue
 	n=0

@@ -1,7 +1,11 @@
-# Read-only. $CERTS: files of which the certificates are printed, never a key; $CONFS: kubeconfigs, printed without keys, tokens and passwords;
-# $KUBELETS: of a kubelet's configuration only where its certificate lies; $BALANCERS: configurations, printed whole; $KEYS: files that may hold a private key, of which only their mode and digest's begin are told.
+# Read-only. Prints parts of the files that these variables list:
+# $CERTS: the certificates, but never a key.
+# $CONFS: kubeconfigs, without keys, tokens and passwords.
+# $KUBELETS: the paths of the serving certificate and key in a kubelet configuration.
+# $BALANCERS: load balancer configurations, in full.
+# $KEYS: the mode, the owner and the start of the digest, if the file holds a private key.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-# redacted FILE prints a kubeconfig without keys, tokens and passwords, in whatever style it is written. What is left is a kubeconfig.
+# redacted FILE: prints a kubeconfig, in any YAML style, with its keys, tokens and passwords replaced. The result is still valid.
 redacted() {
 	sed -E -e 's/^([ -]*(client-key-data|[a-z-]*token|[a-z-]*secret|password): *)[^"'\'' ].*/\1x/' \
 		-e 's/("?(client-key-data|[a-z-]*token|[a-z-]*secret|password)"?:[[:blank:]]*)("[^"]*"|'\''[^'\'']*'\''|[^],}"'\'' ][^],}]*)/\1x/g' "$1"

@@ -1,10 +1,11 @@
-# Read-only: nothing here writes, and no program of the cluster's is run. Prints in which units the cluster's programs run, and what their files say.
+# Prints the units that run the cluster's components, and their files. Read-only: it writes nothing and runs none of the cluster's
+# binaries.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 frame "arch"; uname -m
 frame "hostname"; cat /proc/sys/kernel/hostname
 frame "address"; ip -o addr show scope global 2>/dev/null
 frame "now"; date +%s
-# Program, process and unit, of each process that a unit has begun (a balancer's workers are of the same unit).
+# One line per unit: component, PID, unit, binary, and arguments in base64. Further processes, such as nginx workers, are skipped.
 seen=
 frame "running"
 L=$(find /proc/[0-9]*/exe -maxdepth 0 -printf '%p %l\n' 2>/dev/null)
@@ -30,7 +31,7 @@ done <<END
 $L
 END
 )
-# Those that fail have the process 0. A running etcd may belong to another cluster, so it does not stand in for one that fails.
+# Failing units get the PID 0. A running etcd may belong to another cluster, so it does not stand in for one that fails.
 R="$R
 $(failing_units | while read -r n u e; do
 	[ "$n" = etcd ] && running=" $u " || running="^$n "
@@ -39,6 +40,6 @@ done)"
 echo "$R"
 # shellcheck disable=SC2046 # one argument for each unit
 unit_files $(echo "$R" | cut -d' ' -f3 | sort -u)
-# What else an administrator's shell and jobs use: kubeconfigs in homes.
+# Kubeconfigs in home directories, which administrators and their jobs use.
 frame "homes"; for f in /root/.kube/config /home/*/.kube/config; do [ -f "$f" ] && echo "$f"; done
 frame_end

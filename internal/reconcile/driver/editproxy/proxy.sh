@@ -1,10 +1,10 @@
 # shellcheck shell=sh
 # Gives the nginx or HAProxy that listens on the API servers' port a new configuration, whether it runs in a pod or as a unit.
-# $1: the configuration on the host; $2: its new text. Prints where the old one is kept.
+# $1: the configuration file; $2: a file with its new content. Prints the path of the backup.
 config=$1 new=$2
 kept=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)$config
 
-# restore MESSAGE: with the new text on disk, the proxy would seem to have read it.
+# restore MESSAGE: rolls back and exits. If the new content stayed on disk, the proxy would seem to have loaded it.
 restore() {
 	cat "$kept" >"$config"
 	echo "$1; the old configuration is back in place" >&2
@@ -35,7 +35,7 @@ cat "$new" >"$config" || restore "the new configuration could not be written"
 rm -f "$new"
 sync "$config"
 
-# check FLAG...: the proxy's own binary judges the file, as the proxy sees it.
+# check FLAG...: validates the configuration with the proxy's own binary, in its mount namespace.
 check() { output=$(nsenter -t "$pid" -m -r "${exe% (deleted)}" "$@" 2>&1) || restore "$name rejects the new configuration: $output"; }
 exe=$(readlink "/proc/${pid:-self}/exe") # a package upgrade may have replaced it
 words=$(tr '\0' ' ' <"/proc/${pid:-self}/cmdline")

@@ -1,5 +1,5 @@
-# Prints where a name leads ($1, by getent) once /etc/hosts is what comes on stdin, and systemd-resolved and nscd, which know
-# the file as it is, are not asked. All of it is mounted in a namespace that ends with it: nothing on the host changes.
+# Prints what the name $1 would resolve to if /etc/hosts had the content on stdin. It bypasses systemd-resolved and nscd, which use the
+# real file. All mounts are in a private namespace, so nothing changes on the host.
 command -v unshare >/dev/null || { echo "unshare is not installed; install util-linux" >&2; exit 1; }
 exec unshare -m --propagation private sh -euc '
 export LC_ALL=C

@@ -1,9 +1,15 @@
-# Read-only. Prints what quorate must know of this host, in frames of host.Ask.
-# By the host's layout ($AT_…, $PORT_…, $UNIT_…). $PATHS: files to digest; $PEMS: certificates to print, each with its key (CERT:KEY); $KEYS: shared keys to
-# print; $NEEDS: commands that must be there; $SYSCTLS; $ETCDS: etcd as others ask it; $ENDPOINT, as host:port; $FORMER, ports; $PODS and $ONCE: see workload.ProbeVars.
-# Every process that it starts costs a busy host a millisecond or more, so that what the shell can do itself it does.
+# Read-only, except for caches in the runtime directory. Prints the facts about this host, in frames (see host.Frames).
+# It needs the layout's variables, those of service.ProbeVars, and those of preamble in probe.go, which include:
+# $PATHS: the files to hash.
+# $PEMS: the certificates to print, as CERT:KEY.
+# $KEYS: the shared keys to print.
+# $NEEDS, $SYSCTLS: the required commands and kernel settings.
+# $ETCDS: the client URLs of the etcd members.
+# $ENDPOINT: the control plane endpoint, as HOST:PORT.
+# $FORMER: the ports of former endpoints.
+# It prefers builtins, because starting a process is slow on a busy host.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-# show FILE: cat for a short text.
+# show FILE: like cat, for a short text file that need not exist.
 show() { [ -f "$1" ] || return 0; while IFS= read -r l || [ -n "$l" ]; do printf '%s\n' "$l"; done <"$1"; }
 frame "os"; show /etc/os-release
 U=$(uname -rm) # the release always comes first
@@ -24,15 +30,15 @@ for f in $AT_FOREIGN; do [ -e "$f" ] && echo "$f"; done
 for f in $AT_MANIFESTS/*.yaml; do
 	n=${f##*/} n=${n%.yaml}
 	[ -e "$f" ] || continue
-	case " $MADE " in *" $n "*) [ ! -e $AT_MARKER ] || continue ;; esac # kubeadm writes no mark of ours
+	case " $MADE " in *" $n "*) [ ! -e $AT_MARKER ] || continue ;; esac # kubeadm wrote it for quorate
 	echo "$f"
 done
 set --
 for u in $UNIT_ETCD $UNIT_API_SERVER $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $UNIT_KUBELET $UNIT_KUBE_PROXY $UNIT_FRONT_DOOR $UNIT_BALANCER \
 	$UNIT_HAPROXY $UNIT_KEEPALIVED; do
-	f=$AT_UNITS/$u.service # a masked unit is nobody's
+	f=$AT_UNITS/$u.service # a masked unit does not count
 	[ -e "$f" ] && { [ ! -L "$f" ] || [ "$(readlink "$f")" != /dev/null ]; } || continue
-	case " $PODS " in *" $u "*) echo "$f" ;; *) set -- "$@" "$f" ;; esac # it would run twice
+	case " $PODS " in *" $u "*) echo "$f" ;; *) set -- "$@" "$f" ;; esac # it would run beside the static pod
 done
 [ $# = 0 ] || grep -L '^X-Quorate=' "$@" 2>/dev/null
 frame "address"; ip -o addr show 2>/dev/null
@@ -43,8 +49,7 @@ case $SYSCTLS in *ipv6*) ip -o -6 route show proto ra 2>/dev/null | sed -n 's/.*
 done ;; esac
 frame "sums"; sha256sum $PATHS $AT_BALANCER_CONFIG $AT_NAMES $AT_NAMES_UNIT $AT_NAMES_HOOK 2>/dev/null
 frame "modes"; stat -L -c '%a %U:%G %n' $PATHS 2>/dev/null
-# Programs: where they link to; of what digest they are, and where they lie in the end, for their folder is named by
-# the digest that they must have.
+# For each binary: its link target, its digest, and its resolved path, whose directory is named after the expected digest.
 frame "links"; set --
 L=$(find -H $AT_BIN $AT_CNI_BIN $AT_COMMANDS $AT_OPT_COMMANDS -mindepth 1 -maxdepth 1 ! -name '.*' -printf '%p %l\n' 2>/dev/null)
 while read -r f l; do
@@ -54,14 +59,14 @@ while read -r f l; do
 done <<END
 $L
 END
-digests_for=10 # after a reboot all are read anew, which takes a slow machine longer than a look may
+digests_for=10 # a reboot clears the cache, and hashing everything would exceed the probe's timeout on a slow host
 frame "programs"; digests "$@"
-frame "brought"; for f in $AT_VERSIONS/*; do [ ! -s "$f" ] || echo "$f"; done # also those that no service uses yet
+frame "brought"; for f in $AT_VERSIONS/*; do [ ! -s "$f" ] || echo "$f"; done # including those that no service uses yet
 frame "stored"; [ $# = 0 ] || { printf '%s\n' "$@"; readlink -f -- "$@"; }
 # @SERVICES@
 # @OVERRIDES@
-# Container runtimes ($RUNTIMES: UNIT:SOCKET), by their units, or by their sockets where nothing is ours. One beside ours counts only
-# while it listens. Some name their socket by the older path.
+# Find the container runtimes in $RUNTIMES (UNIT:SOCKET) by their units and, on a host without the marker file, by their sockets. Any but
+# the layout's runtime counts only while it listens. Some still name their socket by its path in /var/run.
 frame "runtimes"; k=; [ -e $AT_MARKER ] || k=$(ss -Hxl 2>/dev/null)
 for r in $RUNTIMES; do
 	n=${r%%:*} r=${r#*:}
@@ -82,10 +87,10 @@ if is_up $UNIT_ETCD; then
 	case $H in *'"health":"true"'*) ;; *) is_active $UNIT_ETCD && serves= ;; esac
 	echo "local $(response $UNIT_ETCD.2)"
 fi
-# After its health: one that has just come up has data by now.
+# Check for data after the health check, so that a member that has just started is not seen as healthy but empty.
 frame "bootstrapped"; [ -e $AT_BOOTSTRAPPED ] && echo yes
 frame "data"; [ -d $AT_ETCD_DATA/member ] && echo yes
-# Of which cluster: every file of the log begins with that.
+# Every WAL file starts with the cluster ID.
 frame "wal"; for f in $AT_ETCD_LOG/*.wal; do :; done; [ -f "$f" ] && od -A n -v -t x1 -N 128 "$f"
 # etcd has a database open, and it is not in that directory. The process may exit meanwhile, so its own directory is checked last.
 frame "data-elsewhere"; v=
@@ -104,7 +109,7 @@ frame "addressed"; grep -hsE '^[^#]*--(node-ip|advertise-address|listen-peer-url
 	$AT_MANIFESTS/$UNIT_ETCD.yaml $AT_MANIFESTS/$UNIT_API_SERVER.yaml $AT_UNITS/$UNIT_API_SERVER.service
 frame "redirect"; [ ! -e $AT_REDIRECT ] || { echo added; for f in ip ip6; do nft -n list table $f quorate_redirect 2>/dev/null; done; }
 frame "unfenced"; [ -e $AT_UNFENCED ] && echo yes
-# A recovery whose survivor this is; its data is made of etcd's own, which must not have changed since.
+# The recovery of which this host is the survivor. Staged data is stale if etcd's own data has changed since.
 frame "recovery"; show $AT_RECOVERY
 frame "staged"; for d in $AT_ETCD_DATA/.quorate-recovery-*; do
 	[ -d "$d/member" ] || continue
@@ -112,7 +117,7 @@ frame "staged"; for d in $AT_ETCD_DATA/.quorate-recovery-*; do
 	echo "${d#*.quorate-recovery-} $s"
 done
 frame "replaced"; [ -d $AT_ETCD_DATA/.quorate-old/member ] && echo yes
-# The member cannot go on from what it has: its log is not the one that its peers know.
+# The member cannot start, because its Raft log lacks entries that it has acknowledged to its peers.
 frame "lost"
 is_active $UNIT_ETCD || { [ -d $AT_ETCD_DATA/member ] && recent_log $UNIT_ETCD | grep -qF 'Was the raft log corrupted, truncated, or lost' && echo yes; }
 # The last fatal line since etcd last opened its database, and the newest snapshot.
@@ -128,25 +133,25 @@ if ! is_active $UNIT_ETCD && [ -d $AT_ETCD_DATA/member ]; then
 fi
 R=
 frame "readyz"; is_up $UNIT_API_SERVER && { R=$(response $UNIT_API_SERVER.1); echo "$R"; [ "$R" = ok ] || ! is_active $UNIT_API_SERVER || serves=; }
-# The certificate that it shows: is it good for the endpoint's name?
+# Check that the API server's certificate is valid for the endpoint's name.
 frame "name"; [ "$R" != ok ] || case $(response name) in
-'' | 000) curl -qs --noproxy '*' -m 3 -o /dev/null --cacert $AT_CA_CERT --connect-to "::$at_api:$PORT_API_SERVER" "https://$ENDPOINT/"; echo $? ;; # why not?
+'' | 000) curl -qs --noproxy '*' -m 3 -o /dev/null --cacert $AT_CA_CERT --connect-to "::$at_api:$PORT_API_SERVER" "https://$ENDPOINT/"; echo $? ;; # the reason
 *) echo 0 ;;
 esac
-# What was ready once and does not serve may wait for an etcd that is silent (curl: 28 is a time-out; who refuses is not).
+# A server that is no longer ready may be waiting for an unresponsive etcd member. curl exits with 28 on a timeout, but not on a refusal.
 frame "silent"; [ -n "$serves" ] || { for u in $ETCDS; do { curl -qsk --noproxy '*' -m 2 -o /dev/null $u/; [ $? -ne 28 ] || echo "$u"; } & done; wait; }
-# The kubelet's way to the API: by its file, what the name there means here, and where its connections lead.
+# The kubelet's route to the API: the server in its kubeconfig, and what that name resolves to on this host.
 S=; [ ! -f $AT_KUBELET_CONF ] || while read -r k v; do case $k in server:) S=${v#[\"\']} S=${S%%[[:cntrl:]\"\']*}; break ;; esac; done <$AT_KUBELET_CONF
 frame "server"; echo "$S"
 S=${S#*://}; S=${S%%/*}
 frame "resolved"; case $S in *[a-z]*) timeout 2 getent ahosts "${S%:*}" 2>/dev/null ;; esac
 frame "endpoint"; [ -z "${RESOLVE:-}" ] || timeout 2 getent ahosts "$RESOLVE" 2>/dev/null
 frame "keepalived"; ! is_up $UNIT_API_SERVER || pidof keepalived
-# What the balancer has in use.
+# quorate-lb's active configuration.
 frame "balancer"; is_up $UNIT_BALANCER && response $UNIT_BALANCER.1
-# What HAProxy says of the servers behind it.
+# The state of HAProxy's backends.
 frame "rotation"; is_up $UNIT_HAPROXY && { @ROTATION@; }
-# Where nginx's module lies, or will lie once its package is there.
+# The path of nginx's stream module, or where its package will install it.
 stream=$AT_FRONT_DOOR_STREAM
 if [ ! -e $stream ] && { [ -e $AT_FRONT_DOOR_STREAM64 ] || ! command -v apt-get && command -v dnf; } >/dev/null 2>&1; then stream=$AT_FRONT_DOOR_STREAM64; fi
 frame "stream"; echo $stream
@@ -155,12 +160,12 @@ frame "sysctls"
 for k in $SYSCTLS; do
 	f=/proc/sys v=; IFS=.; for l in $k; do f=$f/$l; done; unset IFS
 	[ ! -f "$f" ] || read -r v <"$f"
-	if [ "$v" = 0 ]; then # who says so?
+	if [ "$v" = 0 ]; then # find the file that sets it
 		for f in "${AT_SYSCTLS%/*}"/*.conf; do [ "$f" = $AT_SYSCTLS ] || ! grep -qs "^[^#;]*${k##*.}" "$f" || v="0, by $f"; done
 	fi
 	echo "$k=$v"
 done
-# The runtime's database has a new ctime after each change; while it has none, the images are those of the last look.
+# The list of images is cached until the ctime of the runtime's database changes.
 # A database that is older than the socket may be a leftover from before the runtime's root directory was moved.
 frame "images"
 key= list= why= v=$(stat -c '%d:%i:%s:%.9Z' $AT_CONTAINERD_IMAGES 2>/dev/null)
@@ -178,14 +183,14 @@ if [ -z "$v" ] || [ "$key" != "$v" ] || [ $AT_CONTAINERD_SOCKET -nt $AT_CONTAINE
 fi
 echo "$list"
 frame "imageless"; echo "$why"
-# Who listens, where the connections of kubelet and kube-proxy lead, by their files or still to an API server, and whose come to
-# the ports of former endpoints ($FORMER): looking up whose sockets they are is what takes long, so all at once.
+# List the listening sockets, the connections to the kubelet's server, an API server or the endpoint, and those on the ports of former
+# endpoints. One call of ss covers them all, because finding the owners of sockets is slow.
 F="dport = :0"
 [ -z "$S" ] || ! is_up $UNIT_KUBELET || F="$F or dport = :${S##*:} or dport = :$PORT_API_SERVER or dport = :${ENDPOINT##*:}"
 for p in $FORMER; do F="$F or dport = :$p or sport = :$p"; done
 P=$(ss -Htnp state listening state established "( $F )" 2>/dev/null)
 frame "sockets"; printf '%s\n' "$P"
-# Whose they are, now: the units were asked a moment earlier, and one may have started since.
+# Identify the listeners by their cgroups, because a unit may have started since systemd was queried.
 set -- /proc/1/cgroup
 while read -r l; do
 	case $l in LISTEN*pid=*) l=${l##*pid=} l=${l%%,*}; case $l in *[!0-9]*) ;; *) set -- "$@" "/proc/$l/cgroup" ;; esac ;; esac
@@ -193,7 +198,7 @@ done <<END
 $P
 END
 frame "owners"; grep -sHE '^(0::|[0-9]+:name=systemd:)' "$@"
-# Of the URL of an HTTP proxy, only the first character: it may contain a password.
+# Print only the first character of an HTTP proxy's URL, which may contain a password.
 frame "proxy-variables"
 for n in kubelet kube-proxy; do
 	case $P in *"(\"$n\",pid="*)
@@ -221,14 +226,14 @@ if [ -f $AT_HISTORY_UNIT ]; then
 fi
 frame "conflist"; show $AT_CONFLIST
 frame "routes"; [ ! -f $AT_ROUTES ] || cat $AT_ROUTES
-# What is read of files, by one process: PART,FROM,TO,FILE… are the lines from one that FROM matches to one that TO
-# matches; without TO the rest. Of the kubelet's client certificate only that: its key is in the same file.
+# One awk process prints all excerpts of files. Each argument is FRAME,FROM,TO,FILE... and selects the lines from a match of FROM to a
+# match of TO, or to the end if TO is empty. The kubelet's client key shares a file with its certificate, and is not printed.
 set -- "named,--(hostname-override|name)=,^,$AT_UNITS/$UNIT_KUBELET.service,$AT_UNITS/$UNIT_ETCD.service,$AT_KUBELET_FLAGS" \
 	"kubelet,BEGIN CERTIFICATE,END CERTIFICATE,$AT_KUBELET_CLIENT" "hosts,^# BEGIN quorate,^# END quorate,/etc/hosts" \
 	"fence, saddr ,^,$AT_FENCE" "backends,^[ \t]*server[ \t],^,$AT_FRONT_DOOR_CONFIG" "behind,^ *server ,^,$AT_HAPROXY_CONFIG" \
 	"virtual, dev ,^,$AT_KEEPALIVED_CONFIG" "ways,^ *clusterID:,^,$AT_BALANCER_CONFIG"
-# A certificate without its key is none. Of a kubeconfig that holds both, the certificate and the server are printed. One that is
-# also a shared key (service accounts may be signed with the API server's) is printed as that: an answer names no file twice.
+# A certificate without its key counts as missing. If a kubeconfig holds both, its certificate and server are printed. Files that are also
+# shared keys (the API server's key may sign service account tokens) are printed below, because frame names must be unique.
 for f in $PEMS; do
 	case " $KEYS " in *" ${f%%:*} "*) continue ;; esac
 	if [ "${f%%:*}" = "${f#*:}" ]; then
@@ -255,10 +260,10 @@ if [ ! -s $AT_CA_KEY ] && [ -s $AT_SA_KEY ]; then
 	for n in admin.conf super-admin.conf; do set -- "$@" "admin $n,^ *client-(certificate|key)-data:,^,$AT_CONF/$n"; done
 	set -- "$@" "admin api-client,,,$AT_API_CLIENT_CERT,$AT_API_CLIENT_KEY"
 fi
-# What other programs have written is looked at.
+# Manifests that kubeadm wrote are compared by content.
 for n in $MADE; do [ ! -f "$AT_MANIFESTS/$n.yaml" ] || set -- "$@" "manifest $n,,,$AT_MANIFESTS/$n.yaml"; done
 for f in $KEYS; do [ ! -f "$f" ] || set -- "$@" "file $f,,,$f"; done
-# The mark is for nobody's eyes: not in the arguments.
+# The frame delimiter is secret, so it must not appear in the arguments.
 quorate_mark=$quorate_mark awk 'BEGIN { for (i = 1; i < ARGC; i++) {
 	n = split(ARGV[i], a, ",")
 	printf "\n%s %s\n", ENVIRON["quorate_mark"], a[1]

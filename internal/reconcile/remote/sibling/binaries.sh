@@ -1,6 +1,6 @@
-# one FILE: "SHA-256 mode size path" of a program.
+# one FILE: prints "SHA256 MODE SIZE PATH" for a binary, if it exists.
 one() { [ ! -f "$1" ] || echo "$(sha256sum <"$1" | cut -c 1-64) $(stat -L -c '%a %s' "$1") $1"; }
-# list PROGRAM NAME...: a program, and those of these names beside it or on systemd's path.
+# list BINARY NAME...: describes a binary, and the named ones in the same directory or on systemd's PATH.
 list() {
 	one "$1"
 	d=${1%/*}
@@ -11,17 +11,17 @@ list() {
 		done
 	done
 }
-# plugins: those of pod networks.
+# plugins: describes all CNI plugins.
 plugins() { for d in $AT_CNI_OTHERS; do for f in "$d"/*; do [ ! -x "$f" ] || one "$f"; done; done; }
-# chained NAME...: those of these plugins that the host's CNI configuration uses.
+# chained NAME...: describes those of these plugins that the host's CNI configuration uses.
 chained() {
 	for n; do
 		grep -qsE "\"type\"[[:space:]]*:[[:space:]]*\"$n\"" "$AT_CNI_CONF"/* || continue
 		for d in $AT_CNI_OTHERS; do [ ! -x "$d/$n" ] || { one "$d/$n"; break; }; done
 	done
 }
-# place "SHA-256 mode path"...: says which the host lacks. One that lies in a store there is copied; another one in its place is kept, but a
-# distribution's stays.
+# place "SHA256 MODE PATH"...: installs binaries from the host's artifact stores, and prints the paths of those that are not there. A
+# different binary at the path is backed up first, unless it belongs to the distribution, in which case it stays.
 place() {
 	for p; do
 		sum=${p%% *} p=${p#* } mode=${p%% *} f=${p#* }

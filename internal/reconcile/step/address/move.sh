@@ -8,11 +8,11 @@ stop_gently() {
 
 stopped_manifests() { for f in "$AT_STOPPED"/*.yaml; do echo "- $f"; done; }
 
-# existing: of the lines "NAME PATH" on its input, prints those whose file exists, as "NAME MODE OWNER PATH".
+# existing: reads lines "NAME PATH", and prints "NAME MODE OWNER PATH" for each file that exists.
 existing() { while read -r n f; do [ ! -f "$f" ] || echo "$n $(stat -L -c '%a %U:%G %n' "$f")"; done; }
 
 # restart_pending: restarts the components in $pending_restarts, except for units that were stopped on purpose. A pod's process is
-# ended, and the kubelet starts it again.
+# terminated, and the kubelet restarts it.
 restart_pending() {
 	systemctl daemon-reload
 	[ -e "$pending_restarts" ] || return 0

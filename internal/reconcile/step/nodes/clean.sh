@@ -1,26 +1,24 @@
-# Takes off a host what quorate put there for one cluster. $1: the cluster's
-# name; $2: "stop" (services and pods only; etcd and containerd go on) or "clean".
+# Removes what quorate installed on a host for one cluster. On an adopted host, $found is set; see cleanfound.sh.
 #
-# On a host that others have set up $found is set: see cleanfound.sh.
+# $1: the cluster's name.
+# $2: "clean", or "stop" to stop only the services and pods, except for etcd and containerd.
+# The rest: what to destroy. SHA-256 digests name the cluster's key files, whose copies are destroyed along with the host's private keys.
+# "data" stands for etcd's data, of which there is a snapshot elsewhere.
 #
-# Repeatable from any half: the marker goes last. Keys,
-# etcd's data and configuration are moved to $AT_KEPT/<UTC time>,
-# never deleted, but for what a host that leaves may not keep. That is what
-# follows the mode: SHA-256 of the cluster's files, whose copies are destroyed
-# with all private keys of the host, and "data": etcd's, which a snapshot holds
-# elsewhere. stdout tells in lines: "kept PLACE", "left WHAT", "destroyed WHAT".
+# Otherwise keys, etcd's data and configuration are moved to $AT_KEPT/<UTC time>. The output has lines "kept PATH", "left WHAT" and
+# "destroyed WHAT". The marker file is removed last, so the script can be repeated after any interruption.
 set -u
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 cluster=$1 mode=$2
 shift 2
 to_destroy=" $* "
-# A container runtime that others use as well stays, with what it holds.
+# A container runtime that has other users stays, with its containers and images.
 shared_runtime=
 if [ -e $AT_RUNTIME ] || [ -e /var/lib/docker ]; then shared_runtime=yes; fi
 marker=$AT_MARKER bin=$AT_BIN sock=${docker:-unix://$AT_CONTAINERD_SOCKET}
 kubelet=$UNIT_KUBELET.service containerd=$UNIT_CONTAINERD.service etcd=$UNIT_ETCD.service
 held=$AT_CONTAINERD_ROOT
-if [ -f $AT_RUNTIME ]; then # the socket is called after the unit: containerd or crio
+if [ -f $AT_RUNTIME ]; then # the socket is named after the unit: containerd or crio
 	sock=$(grep '^unix:' $AT_RUNTIME)
 	containerd=$(basename "$sock" .sock).service
 	[ "$containerd" = $UNIT_CONTAINERD.service ] || held="what ${containerd%.service} holds"
@@ -31,39 +29,39 @@ die() {
 	exit 1
 }
 
-# ours: the names of the units that carry this cluster's mark.
+# managed_units: lists the units that quorate wrote for this cluster.
 managed_units() {
 	for f in "$AT_UNITS"/*.service; do
 		if [ -f "$f" ] && grep -qxF "X-Quorate=$cluster" "$f"; then basename "$f"; fi
 	done
 }
 
-# end UNIT...: stops units, side by side, for good.
+# disable_units UNIT...: disables units, and stops them in parallel.
 disable_units() {
 	[ $# -gt 0 ] || return 0
 	systemctl disable -q --no-reload "$@" 2>/dev/null
 	systemctl stop "$@" || die "one of these units did not stop: $*"
 }
 
-# end_retired UNIT...: stops load balancers that are still draining after their unit files were removed. A unit that has a
-# file, such as that of a package with the same name, is not one of them.
+# stop_retired UNIT...: stops load balancers that are still draining after their unit files were removed. A unit that has a file, such as
+# that of a package with the same name, is not one of them.
 stop_retired() {
 	for u; do [ -e "$(systemctl show -p FragmentPath --value "$u.service")" ] || systemctl stop "$u" 2>/dev/null; done
 }
 
-# mounts DIR: what is mounted strictly below, deepest first. The kernel lists paths without symbolic links.
+# mounts DIR: lists the mount points below DIR, deepest first. The kernel lists paths with symlinks resolved.
 mounts() {
 	awk -v d="$(readlink -m -- "$1")/" '{ gsub(/\\040/, " ", $5); if (index($5, d) == 1) print $5 }' /proc/self/mountinfo | sort -r
 }
 
-# release DIR: unmounts what is below. A link may lead to a directory that others use, too.
+# release DIR: unmounts everything below DIR. It skips a symlink, which may point to a shared directory.
 release() {
 	[ ! -L "$1" ] || return 0
 	mounts "$1" | while IFS= read -r m; do umount -- "$m" 2>/dev/null || umount -l -- "$m" 2>/dev/null; done
 }
 
-# empty DIR: its content goes, the folder stays if it is a mount point. Nothing
-# is deleted through a mount: it may lead to data of somebody's own.
+# empty DIR: deletes a directory, or only its content if it is a mount point. It refuses if anything is mounted below, because that may be
+# the user's data.
 empty() {
 	[ -d "$1" ] || return 0
 	[ ! -L "$1" ] || { echo "left $1: it is a symbolic link to $(readlink -m -- "$1"), which may hold other data"; return 0; }
@@ -73,10 +71,10 @@ empty() {
 	remove_if_empty "$1"
 }
 
-# bare DIR: an empty folder goes, or is as open as a new mount point.
+# remove_if_empty DIR: removes an empty directory, or resets its mode if it is a mount point.
 remove_if_empty() { rmdir -- "$1" 2>/dev/null || [ -n "$(ls -A "$1" 2>/dev/null)" ] || chmod 755 "$1" 2>/dev/null; }
 
-# prune DIR N: of a folder and those above it, N in all, the empty ones go.
+# prune DIR N: removes a directory and its parents, N levels in all, if they are empty.
 prune() {
 	p=$1 n=$2
 	while [ $n -gt 0 ]; do
@@ -85,7 +83,7 @@ prune() {
 	done
 }
 
-# keep PATH...: moves each to the kept folder of this run.
+# back_up PATH...: moves each to this run's backup directory.
 back_up() {
 	for p; do
 		[ -e "$p" ] || continue
@@ -99,7 +97,7 @@ back_up() {
 	done
 }
 
-# destroy FILE...: overwritten, as far as the disk lets one, then removed.
+# destroy FILE...: overwrites each, as far as the storage allows, and removes it.
 destroy() {
 	for f; do
 		shred -n 1 -u -- "$f" 2>/dev/null || rm -f -- "$f"
@@ -108,17 +106,16 @@ destroy() {
 	done
 }
 
-# unwelcome: of the file on stdin, whether it is one that may not stay.
+# must_destroy: succeeds if the digest of stdin is among the script's arguments.
 must_destroy() { case $to_destroy in *" $(sha256sum | cut -c 1-64) "*) ;; *) return 1 ;; esac; }
 
-# private DIR: its files with private keys, and with what encrypts etcd's data.
+# private DIR: lists the files that contain private keys or an encryption configuration.
 private() { grep -rlsE -e '-----BEGIN ([A-Z]+ )?PRIVATE KEY-----' -e 'client-key-data:' -e '^kind: "?EncryptionConfiguration' "$1"; }
 
-# keys_here: the files with keys that go from where they lie.
+# keys_here: lists the key files to destroy, apart from those in backups.
 keys_here() { if [ -n "$found" ]; then adopted_keys; else private $AT_KUBERNETES; fi; }
 
-# destroy_keys: those of the host, and copies of the cluster's in what was kept.
-# A kept folder with the CA of another cluster is none of ours.
+# destroy_keys: destroys the host's keys, and their copies in backups. A backup with another cluster's CA loses only this cluster's keys.
 destroy_keys() {
 	destroyed=0
 	while IFS= read -r f; do [ -z "$f" ] || destroy "$f"; done <<-END
@@ -141,8 +138,7 @@ destroy_keys() {
 	[ $destroyed = 0 ] || echo "destroyed $destroyed files with keys"
 }
 
-# private_copies: goes with the copies that services read of root's files, and
-# with the users that they belonged to.
+# remove_copies: removes the services' copies of root-owned files, and the users that quorate created for them.
 remove_copies() {
 	for u in $UNIT_ETCD $UNIT_API_SERVER $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $UNIT_FRONT_DOOR $UNIT_BALANCER $USER_DOORS; do
 		if [ -d "$AT_STATE/$u" ]; then
@@ -153,7 +149,7 @@ remove_copies() {
 	done
 }
 
-# written PATH...: removes the files that say that quorate wrote them.
+# remove_managed PATH...: removes the files whose header says that quorate wrote them.
 remove_managed() {
 	for p; do
 		[ -f "$p" ] || continue
@@ -161,8 +157,8 @@ remove_managed() {
 	done
 }
 
-# pods: the processes of pods, and the shims of their containers. This machine
-# may itself be a container in a pod: what its first process has says nothing.
+# pods: lists the processes of pods, and their containerd shims. The host may itself run in a pod, so only processes that are nested deeper
+# in kubepods cgroups than PID 1 count.
 pods() {
 	base=$(grep -o kubepods /proc/1/cgroup | wc -l)
 	grep -s -H kubepods /proc/[0-9]*/cgroup |
@@ -177,7 +173,7 @@ crictl=$bin/crictl
 @FOUND@
 remove_pods() {
 	if [ -n "$crictl" ] && { [ -n "${docker:-}" ] || systemctl is-active -q $containerd; }; then
-		# Where etcd is a static pod it goes on, as its unit would.
+		# In "stop" mode, etcd's static pod keeps running, as its unit would.
 		stay= all=-a
 		[ "$mode" = clean ] || stay=$("$crictl" -r $sock -i $sock pods -q --namespace kube-system --name "^$UNIT_ETCD-" 2>/dev/null)
 		if [ -n "$stay" ]; then all=$("$crictl" -r $sock -i $sock pods -q | grep -vxF "$stay"); fi
@@ -197,7 +193,7 @@ remove_pods() {
 	die "pod processes did not exit: $(pods | tr '\n' ' ')"
 }
 
-# chains TOOL: what a kubelet, an older kube-proxy, flannel and Calico leave in iptables.
+# chains TOOL: deletes the iptables chains of the kubelet, kube-proxy, flannel and Calico.
 chains() {
 	command -v "$1" >/dev/null || return 0
 	for t in raw mangle nat filter; do
@@ -219,21 +215,20 @@ fi
 
 [ ! -e $AT_KEEP_CONFIG ] || remove_timer
 
-# Earlier work of quorate that still goes on; this unit's own name is spared.
+# Stop the transient units of earlier runs, except the one that runs this script.
 for f in /run/systemd/transient/quorate-*.service; do
 	u=$(basename "$f")
 	if [ -f "$f" ] && [ "$u" != quorate-clean.service ]; then systemctl stop "$u" 2>/dev/null; fi
 done
 
-# The kubelet first, so that it starts no container again; etcd and containerd
-# go on for the moment.
+# Stop the kubelet first, so that it restarts no container. etcd and containerd keep running for now.
 [ -z "$found" ] || check_stoppable
 units=$(managed_units)
 soon=$(echo "$units" | grep -vxF -e $etcd -e $containerd -e $kubelet)
 late=$(echo "$units" | grep -xF -e $etcd -e $containerd)
 if { [ -n "$found" ] && systemctl cat $kubelet >/dev/null 2>&1; } || echo "$units" | grep -qxF $kubelet; then disable_units $kubelet; fi
 [ -z "$found" ] || report_manifests
-if [ "$mode" = stop ]; then # a kubelet that comes back would run them
+if [ "$mode" = stop ]; then # the kubelet would run these pods if it started again
 	kept=
 	for f in $AT_MANIFESTS/*.yaml; do
 		case $f in */$UNIT_ETCD.yaml) ;; *) back_up "$f" ;; esac
@@ -259,12 +254,12 @@ for d in $AT_KUBELET $moved; do release $d/pods; release $d/plugins; done
 [ -n "$found$shared_runtime" ] || { release $AT_CONTAINERD_STATE; release $AT_CONTAINERD_ROOT; }
 systemctl stop kubepods.slice 2>/dev/null
 for n in /run/netns/cni-*; do
-	[ -e "$n" ] && [ -z "$found$shared_runtime" ] || continue # others may use such, too
+	[ -e "$n" ] && [ -z "$found$shared_runtime" ] || continue # they may belong to other containers
 	umount "$n" 2>/dev/null
 	rm -f "$n"
 done
 
-# The kernel's tables.
+# Remove packet filter rules, interfaces and routes.
 [ ! -x $bin/kube-proxy ] || timeout 30 $bin/kube-proxy --cleanup >/dev/null 2>&1
 for f in 'ip kube-proxy' 'ip6 kube-proxy' 'inet quorate_apiserver' 'inet quorate_etcd' \
 	'ip quorate_failover' 'ip6 quorate_failover' 'ip quorate_redirect' 'ip6 quorate_redirect'; do nft delete table $f 2>/dev/null; done
@@ -277,7 +272,7 @@ if [ -z "$found" ]; then
 @LEFTOVERS@
 fi
 
-# What is worth keeping.
+# Destroy or back up keys, data and configuration.
 kept=
 case $to_destroy in *[0-9a-f]*) destroy_keys ;; esac
 case $to_destroy in *" data "*)
@@ -290,7 +285,7 @@ case $to_destroy in *" data "*)
 	destroy_history || die "$AT_HISTORY_DIR cannot be destroyed"
 	;;
 esac
-[ ! -d $AT_ETCD_DATA ] || chown -R root:root $AT_ETCD_DATA # its user goes
+[ ! -d $AT_ETCD_DATA ] || chown -R root:root $AT_ETCD_DATA # its user is about to be deleted
 if [ -n "$found" ]; then back_up $kubeadm_files; else back_up $AT_KUBERNETES; fi
 back_up $AT_ETCD_DATA/member $AT_ETCD_DATA/.quorate-old $AT_HISTORY_DIR
 back_up $AT_ETCD_LOG/*.wal
@@ -300,7 +295,7 @@ remove_copies
 rm -rf $AT_ETCD_DATA/.quorate-new $AT_ETCD_DATA/.quorate-recovery-* $AT_RESTORE
 remove_if_empty $AT_ETCD_DATA
 
-# Everything else.
+# Remove everything else.
 remove_managed $AT_NAMES_HOOK
 prune "${AT_NAMES_HOOK%/*}" 1
 for u in $units; do rm -f "$AT_UNITS/$u"; done
@@ -336,7 +331,7 @@ else
 	rmdir "${AT_CONTAINERD_CONFIG%/*}" 2>/dev/null
 fi
 if grep -q '^# BEGIN quorate' /etc/hosts; then
-	# Of a block without an end only the mark goes: what follows may be the user's.
+	# If the block has no END line, remove only its BEGIN line, because the rest may be the user's.
 	new=/etc/.quorate-hosts
 	rm -f $new
 	cp -p /etc/hosts $new && awk '
@@ -348,7 +343,7 @@ if grep -q '^# BEGIN quorate' /etc/hosts; then
 		{ mv -f $new /etc/hosts 2>/dev/null || { cat $new >/etc/hosts && rm -f $new; }; } || die "the block in /etc/hosts cannot be removed"
 fi
 sync
-# The marker last: by it a run that was cut short goes on, and leaves the host's own runtime.
+# Remove these two files last. After an interruption, the next run needs them to resume, and to spare the host's own runtime.
 find "$AT_CONFIG" -mindepth 1 ! -path "$marker" ! -path "$AT_RUNTIME" -delete 2>/dev/null
 rm -f "$marker" "$AT_RUNTIME"
 rm -rf "$AT_CONFIG"

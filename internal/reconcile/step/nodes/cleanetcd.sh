@@ -11,8 +11,8 @@ fi
 
 stop_etcd_unit() { [ -z "$etcd_unit" ] || disable_units "$etcd"; }
 
-# keep_etcd_unit sets aside what would start the member again, and the keys that open etcd. Files and directories that are
-# not called after etcd may be shared with other services, and stay.
+# back_up_etcd_unit: moves aside the member's unit files and etcd's keys. Environment files and directories that are not named after etcd
+# may be shared with other services, and stay.
 back_up_etcd_unit() {
 	# shellcheck disable=SC2046 # one word for each file
 	[ -z "$etcd_unit" ] || back_up "$AT_UNITS/$etcd.d" "$AT_UNITS/$etcd" $(echo "$etcd_env" | grep etcd)

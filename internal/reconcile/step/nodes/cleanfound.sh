@@ -1,15 +1,12 @@
-# What cleaning means on a host that others have set up with kubeadm. $found is set
-# there. Its runtime, packages and whatever else stands on it are left,
-# and named; of the cluster goes what `kubeadm reset` takes away, and what a kubelet and
-# a kube-proxy have made in the kernel.
+# The part of clean.sh for a host that was adopted from kubeadm, where $found is set. It removes what `kubeadm reset` would, and the kernel
+# state of the kubelet and kube-proxy. The container runtime, packages and other files stay, and are reported.
 
-# kubeadms: the files below /etc/kubernetes that kubeadm writes, and its folders of
-# manifests, certificates and backups.
+# The kubeconfigs that kubeadm writes, and its directories for manifests, certificates and backups.
 kubeadm_files="$AT_MANIFESTS $AT_PKI $AT_KUBERNETES/tmp"
-[ "$AT_PKI" = "$AT_KUBERNETES/pki" ] || kubeadm_files="$kubeadm_files $AT_KUBERNETES/pki" # a join leaves the CA there in any case
+[ "$AT_PKI" = "$AT_KUBERNETES/pki" ] || kubeadm_files="$kubeadm_files $AT_KUBERNETES/pki" # kubeadm join always puts the CA there
 for f in admin super-admin kubelet bootstrap-kubelet controller-manager scheduler; do kubeadm_files="$kubeadm_files $AT_CONF/$f.conf"; done
 
-# able: can its pods be ended? Asked before anything is.
+# check_stoppable: exits if etcd or the pods could not be stopped. It runs before any component is stopped.
 check_stoppable() {
 	if [ "$mode" = clean ] && [ -z "${etcd_unit:-}" ] && ! managed_units | grep -qxF $etcd && systemctl is-active -q $etcd; then
 		die "$etcd, which quorate did not write, is still running: stop and disable it, then run the same command again"
@@ -21,7 +18,7 @@ check_stoppable() {
 	}
 }
 
-# forget_pods: of a pod that took long to end the runtime, which stays, has a record yet.
+# forget_pods: removes the runtime's records of pods that were slow to terminate.
 forget_pods() {
 	[ -n "$crictl" ] || return 0
 	for i in 1 2 3 4 5; do
@@ -32,7 +29,7 @@ forget_pods() {
 	echo "left pods that the container runtime does not remove: crictl rmp -f" $list
 }
 
-# kubeadms_key FILE: it has a key that kubeadm makes for one host.
+# is_kubeadm_key FILE: succeeds if the file is one of the keys or kubeconfigs that kubeadm generates for each host.
 is_kubeadm_key() {
 	case $1 in
 	*/admin.conf | */super-admin.conf | */kubelet.conf | */bootstrap-kubelet.conf | */controller-manager.conf | */scheduler.conf) ;;
@@ -42,8 +39,7 @@ is_kubeadm_key() {
 	esac
 }
 
-# found_private: what of its keys may not stay: those that kubeadm makes for the host,
-# and copies of the cluster's. Keys of somebody else beside them are kept.
+# adopted_keys: lists the keys to destroy: those that kubeadm generated for this host, and copies of the cluster's. Others are backed up.
 adopted_keys() {
 	private "$AT_KUBERNETES/tmp"
 	for d in $kubeadm_files $AT_ENCRYPTION; do
@@ -51,7 +47,7 @@ adopted_keys() {
 	done | sort -u | while IFS= read -r f; do if is_kubeadm_key "$f" || must_destroy <"$f"; then echo "$f"; fi; done
 }
 
-# name_manifests: static pods that kubeadm did not make end with the kubelet.
+# report_manifests: reports the static pods that kubeadm did not create, which stop too.
 report_manifests() {
 	for f in $AT_MANIFESTS/*.yaml $AT_MANIFESTS/*.yml $AT_MANIFESTS/*.json; do
 		case $f in
@@ -62,7 +58,7 @@ report_manifests() {
 	done
 }
 
-# name_left: what else stands there and has to do with the cluster.
+# report_leftovers: reports what remains of the cluster on this host.
 report_leftovers() {
 	! systemctl cat $kubelet >/dev/null 2>&1 ||
 		echo "left the container runtime with its images, and the kubelet and kubeadm packages; the kubelet is disabled"

@@ -32,14 +32,14 @@ func TestCleanFound(t *testing.T) {
 		testenv.CreateFile(t, filepath.Join(dir, "kubernetes", path), text, 0o600)
 	}
 	text := cleanScript(at, model.FoundPods)
-	_, functions, _ := strings.Cut(text, "# keep PATH")
-	functions, _, _ = strings.Cut(functions, "# private_copies:")
+	_, functions, _ := strings.Cut(text, "# back_up PATH")
+	functions, _, _ = strings.Cut(functions, "# remove_copies:")
 	vars, _, _ := strings.Cut(text, "set -u")
 	script := vars + `set -u
 to_destroy=" $* " kept= kubelet=kubelet.service
 systemctl() { :; }
 die() { echo "$1" >&2; exit 1; }
-#` + functions + cleanPluginText + cleanAdoptedText + "name_manifests\ndestroy_keys\nkeep $kubeadms\nname_left\n"
+#` + functions + cleanPluginText + cleanAdoptedText + "report_manifests\ndestroy_keys\nback_up $kubeadm_files\nreport_leftovers\n"
 	for i, want := range []string{"destroyed 4 files with keys", "left " + dir + "/kubernetes/audit.yaml, which"} {
 		cmd := exec.Command("sh", "-s", fmt.Sprintf("%x", sha256.Sum256([]byte(pem+"ca"))))
 		cmd.Stdin = strings.NewReader(script)

@@ -1,5 +1,5 @@
-# What a network plugin leaves on a node. A plugin writes all of it again when the host joins a cluster. If it stayed, pods
-# that start before the plugin would get addresses from the node's former pod CIDR.
+# The part of clean.sh that removes a CNI plugin's state, which the plugin recreates when the host joins a cluster. If it stayed, pods that
+# start before the plugin would get addresses from the node's former pod CIDR.
 
 # plugin_files: backs up the CNI configuration of known plugins, and removes their state and credentials.
 plugin_files() {
@@ -30,7 +30,7 @@ plugin_links() {
 	return 0
 } 2>/dev/null
 
-# name_cni: the CNI configuration that remains.
+# report_cni: reports the CNI configuration that remains.
 report_cni() {
 	for f in "$AT_CNI_CONF"/*; do [ ! -e "$f" ] || echo "left $f, which configures a container network: unless something else uses it, remove it before the host joins a cluster"; done
 }

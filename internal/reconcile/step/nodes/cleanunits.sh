@@ -1,8 +1,7 @@
-# Takes a host out whose units people have written. $1: the cluster's name; $2: "stop" (etcd goes on) or "clean". What follows is
-# what may not stay: SHA-256 of the cluster's keys, and "data": etcd's, which a snapshot holds elsewhere.
+# Removes a host with adopted systemd units from its cluster. The arguments and the output are those of clean.sh.
 #
-# Its units are stopped and disabled; those, kubeconfigs and certificates are moved to $AT_KEPT/<UTC time>. Programs, the runtime with its images, logs
-# and whatever else stands there are left, and named. Repeatable from any half: the marker goes last. It tells in lines, as clean.sh does.
+# The units are stopped and disabled. Their files, kubeconfigs and keys are moved to $AT_KEPT/<UTC time>. Binaries, logs, the container
+# runtime and its images stay. The marker file is removed last, so the script can be repeated after any interruption.
 set -u
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 cluster=$1 mode=$2
@@ -14,7 +13,7 @@ die() {
 	exit 1
 }
 
-# keep PATH...: moves each to the kept folder of this run.
+# back_up PATH...: moves each to this run's backup directory.
 back_up() {
 	for p; do
 		[ -e "$p" ] || continue
@@ -27,7 +26,7 @@ back_up() {
 	done
 }
 
-# end UNIT...: stops those that there are, for good.
+# disable_units UNIT...: stops and disables those that exist.
 disable_units() {
 	for u; do
 		systemctl cat "$u.service" >/dev/null 2>&1 || continue
@@ -45,7 +44,7 @@ disable_units $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $UNIT_API_SERVER $UNIT_KU
 [ "$mode" = clean ] || exit 0
 disable_units $UNIT_ETCD
 
-# The cluster's own keys, wherever they lie below its folders.
+# Destroy every copy of the cluster's keys in its directories.
 case $to_destroy in *[0-9a-f]*)
 	for f in $(find $AT_KUBERNETES $AT_PKI $AT_KEPT $AT_CA_KEY $AT_ETCD_CA_KEY $AT_FRONT_PROXY_CA_KEY $AT_SA_KEY $AT_ENCRYPTION \
 		-xdev -type f -size -64k 2>/dev/null | sort -u); do
@@ -71,13 +70,13 @@ esac
 for f in $AT_ETCD_LOG/*.wal; do back_up "$f"; done
 back_up $AT_ETCD_DATA/member $AT_HISTORY_DIR
 
-# What would start it again, and what opens the cluster.
+# Move aside the unit files, and the credentials for the cluster.
 for u in $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $UNIT_API_SERVER $UNIT_KUBELET $UNIT_KUBE_PROXY $UNIT_ETCD $UNIT_FRONT_DOOR; do
 	back_up "$AT_UNITS/$u.service" "$AT_UNITS/$u.service.d"
 done
 rm -f $AT_NAMES_HOOK $AT_NAMES_UNIT
 @FENCE@
-rm -rf $AT_VERSIONS $AT_STORE # what upgrades have brought
+rm -rf $AT_VERSIONS $AT_STORE # binaries that upgrades have installed
 systemctl daemon-reload
 for f in $(grep -rlsE -e 'PRIVATE KEY-----' -e 'client-key-data:' $AT_KUBERNETES $AT_PKI 2>/dev/null | sort -u) $AT_KUBELET_CONF; do back_up "$f"; done
 [ -z "$kept" ] || n=$(grep -rlsE -e 'PRIVATE KEY-----' -e 'client-key-data:' "$kept" | wc -l)

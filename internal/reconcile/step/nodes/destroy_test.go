@@ -57,7 +57,7 @@ func TestDestroyKeys(t *testing.T) {
 	testenv.Run(t, exec.Command("tar", "-C", dir+"/tar", "-cf", dir+"/snapshots/1.db.keys.tar",
 		strings.TrimPrefix(kubernetes, "/")+"/pki/ca.key"))
 	_, text, _ := strings.Cut(cleanText, "# destroy FILE")
-	text, _, _ = strings.Cut(text, "# written PATH")
+	text, _, _ = strings.Cut(text, "# remove_managed PATH")
 	text = "set -u\nfound=\nto_destroy=\" $* \"\ndie() { echo \"$1\" >&2; exit 1; }\nAT_KUBERNETES=" + kubernetes + " AT_PKI=" +
 		kubernetes + "/pki AT_CA_CERT=" + kubernetes +
 		"/pki/ca.crt AT_CA_KEY=" + kubernetes + "/pki/ca.key AT_KEPT=" + dir +

@@ -1,4 +1,4 @@
-# Brings etcd's data back on a host, by its layout. Arguments: a verb, then its own. Each can be repeated after any interruption.
+# Recovers etcd's data on a host. $1: one of the functions below; the rest: its arguments. Each can be repeated after any interruption.
 set -eu
 umask 077
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -11,11 +11,10 @@ die() {
 	exit 1
 }
 
-# last FILE: the last line that is for people.
+# last FILE: prints the last line that is not a JSON log entry.
 last() { grep -v '^{' "$1" | tail -n 1; }
 
-# etcd_stopped: or else nothing is done. One that ends by itself again and again,
-# and is being started anew, counts as stopped for the planner. It is stopped here.
+# etcd_stopped: exits unless etcd is stopped. The planner counts a crash-looping unit as stopped, so that is stopped here.
 etcd_stopped() {
 	state=$(service_state "$UNIT_ETCD")
 	if [ "$state" = activating ] && [ "$(systemctl show -p NRestarts --value "$UNIT_ETCD.service")" != 0 ]; then
@@ -25,13 +24,13 @@ etcd_stopped() {
 	case $state in inactive | failed | unknown) ;; *) die "etcd is running here ($state)" ;; esac
 }
 
-# room DIR BYTES
+# require_space DIR BYTES
 require_space() {
 	free=$(df -Pk -- "$1" | awk 'NR == 2 { print $4 }')
 	[ "$free" -gt $(($2 / 1024 + 65536)) ] || die "$1 has $((free / 1024)) MiB free, and $(($2 / 1048576 + 64)) MiB are needed"
 }
 
-# runs PROGRAM ARGUMENT: a program that fails by itself must not be mistaken for data that it cannot read.
+# runs BINARY ARGUMENT: exits if the binary does not run, so that a broken binary is not mistaken for damaged data.
 runs() {
 	"$bin/$1" "$2" >/dev/null 2>&1 && return
 	status=$?
@@ -40,27 +39,26 @@ runs() {
 
 # choose: records the recovery on stdin.
 choose() {
-	(umask 022 && mkdir -p "${record%/*}") # load balancers read theirs there
-	rm -f $record.new # be it a link
+	(umask 022 && mkdir -p "${record%/*}") # load balancers read their configuration there
+	rm -f $record.new # it may be a symlink
 	cat >$record.new
 	sync $record.new
 	mv -T $record.new $record
 	sync "${record%/*}"
 }
 
-# drop: the recovery is over, or was given up.
+# drop: cleans up after a recovery that has finished or was abandoned.
 drop() {
 	rm -rf $staged-* $new $copy $copy.kubeadm
 	rm -f $record
 }
 
-# revision FILE: of a database that nobody has open.
+# revision FILE: prints the revision of a database that is not in use.
 revision() { $bin/etcdutl snapshot status "$1" -w json 2>/dev/null | sed -n 's/.*"revision":\([0-9]*\).*/\1/p'; }
 
-# replay NAME OUT: a snapshot of the data here with its log replayed. That is
-# done on a copy by an etcd of its own, alone and on loopback; etcd without
-# quorum that was started anew serves no snapshot (embed/serve.go: ReadyNotify).
-# When it does not come up the bare database is taken. Prints "snapshot" or "bare".
+# replay NAME OUT: saves a snapshot of this member's data with its WAL replayed, and prints "snapshot". It runs a temporary single-member
+# etcd on a copy, on loopback, because a member that restarts without quorum serves no snapshot (embed/serve.go: ReadyNotify). If that
+# fails, it copies the database without the WAL, and prints "bare".
 replay() {
 	[ -f $data/member/snap/db ] || die "there is no etcd data in $data"
 	require_space $data $(($(du -sb $data/member | cut -f 1) * 2))
@@ -68,7 +66,7 @@ replay() {
 	mkdir -p $new "${2%/*}"
 	rm -f "$2"
 	set -- "$1" "$2" $data/member/wal/*.wal
-	if [ ! -f "$3" ]; then # without a log etcd would found an empty cluster
+	if [ ! -f "$3" ]; then # without a WAL, etcd would bootstrap an empty cluster
 		cp $data/member/snap/db "$2"
 		echo bare
 		return
@@ -99,9 +97,8 @@ replay() {
 	rm -rf $new
 }
 
-# stage ID NAME PEER TOKEN BUMP [FILE SHA256]: the data of a new cluster of one
-# member, beside etcd's own: from a snapshot, or else from that. BUMP: by how
-# much revisions go up. Prints "bare" when the log could not be read.
+# stage ID NAME PEER TOKEN BUMP [FILE SHA256]: builds the data of a new single-member cluster next to the current data, from a snapshot or
+# else from that data. BUMP is added to the revision. Prints "bare" if the WAL could not be replayed.
 stage() {
 	id=$1 name=$2 peer=$3 token=$4 by=$5 skip=
 	runs etcdutl version
@@ -119,7 +116,7 @@ stage() {
 		die "etcd's database is damaged, so restore a snapshot with quorate etcd restore: $(echo "$output" | grep -v '^{' | head -n 1)"
 	fi
 	mkdir -p $data
-	rm -rf $new $staged-* # first, because an earlier attempt may take up the room
+	rm -rf $new $staged-* # first, to free the space of an earlier attempt
 	require_space $data $(($(stat -c %s "$from") * 2))
 	mkdir $new
 	$bin/etcdutl snapshot restore "$from" --data-dir $new/data --name "$name" --initial-cluster "$name=$peer" --initial-advertise-peer-urls "$peer" \
@@ -150,7 +147,7 @@ hand_over() {
 	chown -R --reference=$data/ "$1"
 }
 
-# swap ID: the staged data in the place of etcd's.
+# swap ID: replaces etcd's data with the staged data.
 swap() {
 	grep -q "\"id\":\"$1\"" $record || die "another recovery is recorded here"
 	etcd_stopped
@@ -169,7 +166,7 @@ swap() {
 	rm -rf "$staged-$1"
 }
 
-# keep: what the swap left of the old data goes where such things are kept.
+# keep: moves the data that swap has replaced to a backup directory, and prints its path.
 keep() {
 	[ -d $old/member ] || return 0
 	k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ) n=1

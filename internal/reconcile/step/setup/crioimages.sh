@@ -1,5 +1,5 @@
-# Brings images into the storage of a CRI-O, which itself only pulls. $1: quorate's images, an OCI layout in a tar; $2...: the
-# names of those that are wanted. In the tar they have containerd's annotation, and skopeo looks for OCI's.
+# Imports images into the storage of CRI-O, which can only pull. $1: a tar file with an OCI layout; the rest: the images to import.
+# The archive names its images with containerd's annotation, whereas skopeo needs OCI's.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 tar=$1 d=$AT_STATE/images
 shift

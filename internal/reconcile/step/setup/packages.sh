@@ -1,14 +1,14 @@
-# busy: who works on this machine's packages: "NAME (process PID)", or nothing.
+# busy: prints "NAME (process PID)" if a process holds a lock of the package manager.
 busy() {
 	while read -r _ kind _ _ pid _; do
-		[ "$kind" = POSIX ] || continue # a lock that is held, and dpkg's kind
+		[ "$kind" = POSIX ] || continue # dpkg uses POSIX locks; this also skips waiters
 		for f in /proc/"$pid"/fd/*; do
 			case " $AT_PACKAGE_LOCKS " in *" $(readlink "$f") "*) read -r name <"/proc/$pid/comm" && echo "$name (process $pid)" && return ;; esac
 		done
 	done </proc/locks
 }
 
-# run COMMAND...: with what it says in $said, and in $silent which package mirror did not answer.
+# run COMMAND...: sets $output to the command's output, and $mirror_error if it could not reach a package mirror.
 run() {
 	output=$("$@" 2>&1)
 	set -- $?
@@ -16,8 +16,8 @@ run() {
 	return $1
 }
 
-# get DEBIAN REDHAT: installs packages of one family. Where a file of a package is there already, dpkg would ask which one to take.
-# Time-outs are short: a package mirror that nobody reaches is told of within seconds.
+# get DEBIAN REDHAT: installs the packages in the list for this distribution. Existing configuration files are kept, or dpkg would prompt.
+# Timeouts are short, so that an unreachable mirror is reported within seconds.
 get() {
 	export DEBIAN_FRONTEND=noninteractive LC_ALL=C RES_OPTIONS="timeout:5 attempts:1"
 	mirror_error=

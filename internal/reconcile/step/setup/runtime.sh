@@ -1,12 +1,12 @@
-# Says why the host's own container runtime cannot serve a kubelet as it is configured, and puts the network plugins that it
-# lacks where it looks for them. $1: the image with which pods start; $2: yes where quorate makes the pod network; $3: plugins.
+# Checks that the host's own container runtime is configured for the kubelet, and links missing CNI plugins into its plugin directory.
+# $1: the sandbox image; $2: "yes" if quorate manages the pod network; $3: the plugins.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 crictl="$AT_BIN/crictl -r unix://$AT_CONTAINERD_SOCKET -i unix://$AT_CONTAINERD_SOCKET"
 bad() {
 	echo "the host's own $UNIT_CONTAINERD $1" >&2
 	exit 1
 }
-# The configuration that it runs with, and what its settings are called.
+# Get the runtime's configuration, and the names of its settings.
 if [ $UNIT_CONTAINERD = crio ]; then
 	dump=$(curl -qsf --noproxy '*' -m 10 --unix-socket $AT_CONTAINERD_SOCKET http://localhost/config) || bad "does not report its configuration (crio status config)"
 	cri_hint='check its log' systemd='cgroup_manager = "systemd"' where=''
@@ -20,7 +20,7 @@ else
 	conf_in=conf_dir conf_is=conf_dir bin_in='bin_dirs\|bin_dir'
 fi
 
-# value NAME: of a setting, the first that is not empty. A folder may end with a slash.
+# value NAME: prints the first non-empty value of a setting, without a trailing slash.
 value() { printf '%s\n' "$dump" | sed -n "s/^ *\($1\) = \[\{0,1\}['\"]\([^'\"]\{1,\}\)['\"].*/\2/p" | sed '1!d; s|/$||'; }
 
 timeout 20 $crictl info >/dev/null 2>&1 || bad "does not respond to CRI requests; $cri_hint"
