@@ -1,6 +1,7 @@
 package cli
 
 import (
+	_ "embed"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -110,30 +111,15 @@ func beside(from, pattern string) (parts []lint.Part) {
 	return nil
 }
 
+//go:embed lbfiles.sh
+var balancersScript string
+
 // readBalancers returns a script that prints a host's configurations, each as a part "file PATH": those that quorate wrote, or else any
 // others, using the running HAProxy's arguments to find its files. For the latter, each running load balancer then checks its own
 // configuration, in a part "asked KIND" with the version on its first line and the exit code on its last.
 func readBalancers(at layout.Layout) string {
-	return at.Script(service.Workloads) + "own='" + strings.Join(at.BalancerConfigs(), " ") + "' others='" + strings.Join(layout.BalancerConfigs, " ") + "'\n" + `
-PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-show() { found=; for f in "$@"; do [ -f "$f" ] && { frame "file $f"; cat "$f"; found="$found $f"; }; done; }
-ask() { frame "asked $1"; "$1" -v 2>&1 | head -n 1; timeout 10 "$@" 2>&1; echo "exit $?"; }
-show $own
-[ -z "$found" ] || { frame_end; exit 0; }
-if pid=$(own_pids haproxy); then
-	show $(tr '\0' '\n' <"/proc/${pid%%[!0-9]*}/cmdline" | awk '$0 == "-f" { n = 1; next } /^-/ { n = 0 } n' |
-		while read -r f; do [ -d "$f" ] && ls "$f"/*.cfg || echo "$f"; done)
-	[ -z "$found" ] || ask haproxy -c $(for f in $found; do echo "-f $f"; done)
-fi
-given=$found
-for f in $others; do
-	case $f in *haproxy*) [ -z "$given" ] || continue ;; esac
-	show $f
-done
-own_pids nginx >/dev/null && ask nginx -t
-own_pids keepalived >/dev/null && ask keepalived -t
-frame_end
-`
+	return at.Script(service.Workloads) + "own='" + strings.Join(at.BalancerConfigs(), " ") +
+		"' others='" + strings.Join(layout.BalancerConfigs, " ") + "'\n" + balancersScript
 }
 
 // lintHost checks the configuration files on a host. It skips those that have nothing to do with API servers.

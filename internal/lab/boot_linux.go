@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
+	_ "embed"
 	"encoding/hex"
 	"encoding/pem"
 	"fmt"
@@ -108,11 +109,9 @@ func (l *Lab) mount(h Host) error {
 
 // rebootLoop restarts the container when its init requests a reboot, which makes systemd-nspawn exit with 133. It first removes the old
 // cgroups, which would delay the kubelet, and the old link, which would delay the container.
-const rebootLoop = `link=$1 group=$2; shift 2
-while "$@"; [ $? = 133 ]; do
-	find /sys/fs/cgroup/*/"$group" -mindepth 1 -depth -type d -exec rmdir {} + 2>/dev/null
-	ip link del "$link" 2>/dev/null
-done`
+//
+//go:embed reboot.sh
+var rebootLoop string
 
 // boot starts a host, which outlives this process.
 func (l *Lab) boot(ctx context.Context, h Host) error {

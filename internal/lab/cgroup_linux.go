@@ -1,6 +1,7 @@
 package lab
 
 import (
+	_ "embed"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -50,6 +51,9 @@ func underSystemd() bool {
 	return err == nil
 }
 
+//go:embed entercgroups.sh
+var enterScript string
+
 // enterCgroups creates the host's cgroups, and returns a command prefix that starts a process in them.
 //
 // With cgroup v2 under systemd, systemd-run creates a delegated scope. Elsewhere, a shell joins each group and then execs the command.
@@ -62,7 +66,7 @@ func enterCgroups(name string) ([]string, error) {
 	if unified(all) && underSystemd() {
 		return []string{"systemd-run", "--scope", "--quiet", "--collect", "--unit=" + name, "--property=Delegate=yes", "--"}, nil
 	}
-	prefix := []string{"sh", "-ec", `while [ "$1" != -- ]; do echo $$ > "$1"; shift; done; shift; exec "$@"`, "sh"}
+	prefix := []string{"sh", "-ec", enterScript, "sh"}
 	for _, h := range all {
 		dir := filepath.Join(h.path, name)
 		if err := makeCgroup(h, dir); err != nil {

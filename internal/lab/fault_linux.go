@@ -3,6 +3,7 @@ package lab
 import (
 	"bytes"
 	"context"
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -54,6 +55,9 @@ func (l *Lab) Hang(ctx context.Context, host, service string) error {
 	return l.inside(ctx, host, "hang "+service, script, service)
 }
 
+//go:embed resume.sh
+var resumeScript string
+
 // Heal undoes [Lab.Cut], [Lab.CutPorts] and [Lab.Hang].
 func (l *Lab) Heal(ctx context.Context, host string) error {
 	err := l.withHost(ctx, host, func(link string) error {
@@ -84,8 +88,7 @@ func (l *Lab) Heal(ctx context.Context, host string) error {
 			return err
 		}
 	}
-	const script = `for s in $(grep -ls '^State:[[:space:]]*T' /proc/[0-9]*/status); do p=${s%/status}; kill -CONT "${p#/proc/}"; done`
-	return l.inside(ctx, host, "resume frozen processes", script)
+	return l.inside(ctx, host, "resume frozen processes", resumeScript)
 }
 
 // withHost calls change with the name of a host's link, while it holds the lab's lock in shared mode.

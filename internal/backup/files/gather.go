@@ -2,6 +2,7 @@ package files
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"path"
 	"slices"
@@ -40,25 +41,8 @@ const maxInDir = 64 // as in gatherScript
 // Without a prefix, a directory stands only for itself.
 const WithFiles, WithDirs = "+", "="
 
-const gatherScript = `frame begin
-for p; do
-	f=${p#[+=]}
-	case $p in
-	+*) [ ! -d "$f" ] || find -L "$f" -xdev -type f | head -n 65 ;;
-	=*) [ ! -d "$f" ] || find -L "$f" -xdev -maxdepth 1 -type d ;;
-	*) [ ! -e "$f" ] || echo "$f" ;;
-	esac
-done | sort -u | while IFS= read -r f; do
-	if [ -d "$f" ]; then
-		frame "folder $f"; stat -L -c '%a %u:%g %U:%G' "$f"
-	elif [ -f "$f" ] && [ "$(stat -L -c %s "$f")" -gt 1048576 ]; then
-		frame "big $f"
-	elif [ -f "$f" ]; then
-		frame "mode $f"; stat -L -c '%a %u:%g %U:%G' "$f"
-		frame "file $f"; cat "$f"
-	fi
-done
-frame_end`
+//go:embed gather.sh
+var gatherScript string
 
 // Gather reads files from a host, and the configuration files that they name. It skips paths that do not exist.
 func Gather(ctx context.Context, from host.Runner, paths []string, limit Limit) (Tree, error) {

@@ -3,6 +3,7 @@ package files
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"fmt"
 	"maps"
 	"path"
@@ -56,14 +57,14 @@ var hostLimit = Limit{Files: 1024, Bytes: 8 << 20}
 var components = []model.Component{model.Etcd, model.APIServer, model.ControllerManager, model.Scheduler, model.Containerd, model.Kubelet,
 	model.KubeProxy, model.Nginx}
 
+//go:embed units.sh
+var unitsScript string
+
 // ReadUnits reads systemd units, and skips those that do not exist.
 func ReadUnits(ctx context.Context, from host.Runner, names ...string) (Host, error) {
 	h := Host{Name: from.Name(), Units: map[string]Unit{}, Tree: newTree()}
 	a, err := host.Query(ctx, from, host.Script{What: "read the unit " + strings.Join(names, ", "), Secret: true, Args: names,
-		Text: service.UnitFiles + `unit_files "$@"
-for f in $files; do frame "mode $f"; stat -L -c '%a %u:%g %U:%G' "$f"; done
-frame_end
-`})
+		Text: service.UnitFiles + unitsScript})
 	if err != nil {
 		return h, err
 	}
@@ -110,11 +111,14 @@ func ReadHost(ctx context.Context, from host.Runner, at layout.Layout) (Host, er
 	return h, err
 }
 
+//go:embed manifests.sh
+var manifestsScript string
+
 // readManifests reads the static pod manifests, and returns their paths. One that a restore or an address change has moved aside is saved
 // as if it were in its place.
 func (h *Host) readManifests(ctx context.Context, from host.Runner, at layout.Layout) (pods []string, err error) {
 	out, err := host.Output(ctx, from, host.Script{What: "list static pods", Args: []string{at.Kubelet.Manifests, at.Own.Stopped},
-		Text: `for f in "$1"/* ${2:+"$2"/*}; do [ ! -f "$f" ] || echo "$f"; done`})
+		Text: manifestsScript})
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package upgrade
 import (
 	"bytes"
 	"context"
+	_ "embed"
 	"encoding/json"
 	"maps"
 	"path"
@@ -65,11 +66,8 @@ func (l *checker) deprecated(ctx context.Context, on model.HostID) error {
 	return err
 }
 
-// auditScript prints the latest requests to deprecated APIs from the API server's audit log, if that is written to a file.
-const auditScript = `p=$(own_pids kube-apiserver | head -n 1)
-[ -n "$p" ] || exit 0
-f=/proc/$p/root$(tr '\0' '\n' <"/proc/$p/cmdline" | sed -n 's/^--audit-log-path=//p' | tail -n 1)
-[ ! -f "$f" ] || tail -c 100M "$f" | grep -F k8s.io/removed-release | tail -c 1M`
+//go:embed audit.sh
+var auditScript string
 
 // callers returns " by " and the users who called an API according to the audit log, or "".
 func (l *checker) callers(ctx context.Context, on model.HostID, api map[string]string) string {

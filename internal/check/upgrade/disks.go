@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"context"
+	_ "embed"
 	"strings"
 	"time"
 
@@ -11,16 +12,13 @@ import (
 	"quorate.dev/quorate/internal/util/finding"
 )
 
-const (
-	// v2Script searches etcd's newest Raft snapshot for v2 keys. It contains the v2 store as JSON, with users' keys below /1.
-	v2Script = `for f in $AT_ETCD_DATA/member/snap/*.snap; do :; done
-! grep -qsaF '"Path":"/1/' "$f" || echo v2
-`
-	// podsScript lists the static pods that refer to API objects.
-	podsScript = `grep -lsE '^[^#]*(^|[ {,"])(serviceAccountName|secretName|claimName|configMap|(configMap|secret)(Key)?Ref)"?:' $AT_MANIFESTS/* |
+//go:embed v2keys.sh
+var v2Script string
+
+// podsScript lists the static pods that refer to API objects.
+const podsScript = `grep -lsE '^[^#]*(^|[ {,"])(serviceAccountName|secretName|claimName|configMap|(configMap|secret)(Key)?Ref)"?:' $AT_MANIFESTS/* |
 	sed 's/^/pod /'
 `
-)
 
 // disks finds files on the hosts that would keep a new version from starting.
 func (l *checker) disks(ctx context.Context) {

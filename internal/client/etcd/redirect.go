@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	_ "embed"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -14,22 +15,15 @@ import (
 
 // RemoveRedirect is a shell script that removes the redirect. It needs the layout's variables. Open connections stay redirected, and
 // etcd would take minutes to notice that they have lost their route. So they are closed first; where the kernel cannot, the route remains.
-const RemoveRedirect = `for f in ip ip6; do nft delete table $f quorate_redirect 2>/dev/null || true; done
-for a in $({ ip -4 route show proto 118; ip -6 route show proto 118; } 2>/dev/null | cut -d' ' -f1); do
-	ss -HKt state established dst "[$a]" >/dev/null 2>&1 || true
-	if open=$(ss -Htn state established dst "[$a]") && [ -z "$open" ]; then ip route del "$a" proto 118; fi
-done
-rm -f $AT_REDIRECT
-`
+//
+//go:embed removeredirect.sh
+var RemoveRedirect string
 
 // AddRedirect is a shell script that loads the result of Redirect from its standard input. Its arguments are the interface with the host's
 // address, and the previous addresses. A connection needs a route before it is redirected, so the script adds any that are missing.
-const AddRedirect = `command -v nft >/dev/null || { echo "nft is not installed; install nftables, then apply again" >&2; exit 1; }
-mkdir -p -m 700 $AT_RUN; cat >$AT_REDIRECT
-dev=$1; shift
-for a; do ip route get "$a" >/dev/null 2>&1 || ip route replace "$a" dev "$dev" proto 118; done
-nft -f $AT_REDIRECT
-`
+//
+//go:embed addredirect.sh
+var AddRedirect string
 
 // Redirect returns the nftables script for a host with the address self. to maps previous addresses to new ones. The source address is
 // set too, because a peer compares it with the certificate, and the route to a previous address may select another one.

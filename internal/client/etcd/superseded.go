@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	_ "embed"
 	"encoding/base64"
 	"fmt"
 	"strings"
@@ -9,23 +10,14 @@ import (
 	"quorate.dev/quorate/internal/pki"
 )
 
+//go:embed superseded.sh
+var supersededScript string
+
 // RecordSuperseded returns a shell script that atomically adds its arguments to the list of superseded clusters at a path,
 // replacing any line for the same cluster. After a recovery or restore, the data has a new cluster ID, and a host that returns
 // with data from a listed cluster is no longer a member.
 func RecordSuperseded(path string) string {
-	return `if [ $# -gt 0 ]; then
-	superseded=` + path + `; mkdir -p "${superseded%/*}"
-	rm -f "$superseded.old" "$superseded.new" # be they links
-	cat "$superseded" >"$superseded.old" 2>/dev/null || true
-	for l; do
-		grep -v "^${l%% *}\( \|\$\)" "$superseded.old" >"$superseded.new" || true
-		printf '%s\n' "$l" >>"$superseded.new"
-		mv "$superseded.new" "$superseded.old"
-	done
-	sort -u "$superseded.old" >"$superseded.new"; rm -f "$superseded.old"
-	sync "$superseded.new"; mv -T "$superseded.new" "$superseded"; sync "${superseded%/*}"
-fi
-`
+	return "superseded=" + path + "\n" + supersededScript
 }
 
 // LostCluster takes the place of a cluster ID in a restore onto new hosts, because a snapshot does not say which cluster it came

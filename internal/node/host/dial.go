@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io"
@@ -57,17 +58,9 @@ func (h *sshHost) dialError(network, addr string, err error) error {
 }
 
 // relay is a script that connects stdin and stdout to a socket. Once connected, it prints "ready", or socat's own message, on stderr.
-const relay = `
-if command -v socat >/dev/null; then
-	case $1-$2 in tcp-*:*) exec socat -d -d - "TCP:[$2]:$3";; tcp-*) exec socat -d -d - "TCP:$2:$3";; *) exec socat -d -d - "UNIX-CONNECT:$2";; esac
-fi
-[ "$1" = tcp ] || { echo "sshd forwards no sockets and socat is missing: install socat" >&2; exit 127; }
-command -v bash >/dev/null || { echo "sshd forwards no ports, and socat and bash are missing: install socat" >&2; exit 127; }
-exec bash -c 'exec 3<>"/dev/tcp/$1/$2" || exit 1
-echo ready >&2; exec 4<&0
-{ cat <&4 >&3; kill $$; } 2>/dev/null &
-cat <&3; kill $! 2>/dev/null' bash "$2" "$3"
-`
+//
+//go:embed relay.sh
+var relay string
 
 func (h *sshHost) dialByCommand(ctx context.Context, network, addr string) (net.Conn, error) {
 	argv := []string{"sh", "-c", relay, "sh", network, addr}

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"io"
 	"strings"
@@ -144,8 +145,11 @@ func (h *sshHost) session(ctx context.Context) (*ssh.Session, *conn, error) {
 }
 
 // skipTo is a script that discards stdin up to a marker line, then execs its arguments. POSIX requires read to consume nothing beyond the
-// line. sudo reads the password from stdin only if it needs one, so this ensures that the command never sees it.
-const skipTo = `m=$1; shift; while IFS= read -r l && [ "$l" != "$m" ]; do :; done; exec "$@"`
+// line. sudo reads the password from stdin only if it needs one, so this ensures that the command never sees it. The file is a
+// single line without comments, because it is part of every command line that sudo logs.
+//
+//go:embed skipto.sh
+var skipTo string
 
 const marker = "--quorate: input follows--"
 
@@ -160,7 +164,7 @@ func (c *conn) asRoot(argv []string) (command, first string, err error) {
 		if err != nil {
 			return "", "", Errorf(c.cfg.Name, "read ssh.sudoPasswordFile: %w", err)
 		}
-		argv = append([]string{"sudo", "-S", "-p", "", "-H", "--", "sh", "-c", skipTo, "sh", marker}, argv...)
+		argv = append([]string{"sudo", "-S", "-p", "", "-H", "--", "sh", "-c", strings.TrimSpace(skipTo), "sh", marker}, argv...)
 		first = pw + "\n" + marker + "\n"
 	}
 	command = "exec " + quoteAll(argv)

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	_ "embed"
 	"regexp"
 	"slices"
 	"strings"
@@ -122,13 +123,7 @@ func sh(ctx context.Context, h host.Host, what, text string) (string, error) {
 	return host.Output(ctx, h, host.Script{What: what, Text: "set -eu\n" + text})
 }
 
-// lastLines is a shell filter that keeps the last lines of a log, without stack traces.
-const lastLines = `grep -vE '^[[:space:]]|^goroutine |^created by |^[[:alnum:]_./*()-]+\([^ ]*(, [^ ]*)*\)$|"level":"info"|^$' | tail -n 12 | cut -c1-500 || true`
-
-// denials prints a hint and the recent denials if SELinux is enforcing.
-const denials = `if [ "$(getenforce 2>/dev/null)" = Enforcing ]; then
-	echo 'SELinux is enforcing on this host; to see denials: ausearch -m AVC -ts recent (a node-local load balancer needs: setsebool -P httpd_can_network_connect 1)'
-	ausearch -m AVC -ts recent 2>/dev/null | grep -o 'avc: .*' | tail -n 3 | cut -c1-300 || true
-fi`
+//go:embed diagnose.sh
+var diagnoseText string
 
 func unitOf(name string) string { return name + ".service" }

@@ -2,7 +2,6 @@ package service
 
 import (
 	_ "embed"
-	"fmt"
 	"path"
 )
 
@@ -11,18 +10,14 @@ import (
 //go:embed podretry.sh
 var podRetry string
 
+//go:embed watchpods.sh
+var watchPods string
+
 // RetryWhenTerminated returns a script to run just before the manifests of the static pods $1, $2, … change. In the background, it has
 // the kubelet start each new pod as soon as the old one has terminated. It does nothing for a pod that stays. The old pod is found by its
 // logs, because its container may have exited; only a static pod has a UID of 32 characters.
 func (k StaticPods) RetryWhenTerminated() string {
-	return fmt.Sprintf(`for name; do
-	for logs in /var/log/pods/kube-system_"$name"-*_????????????????????????????????; do
-		pod=pod${logs##*_}
-		[ -d "$logs/$name" ] || continue
-		cgroup=$(find /sys/fs/cgroup -maxdepth 6 -type d \( -name "$pod" -o -name "*-$pod.slice" \) 2>/dev/null | head -n 1)
-		[ -z "$cgroup" ] || systemd-run -q --no-block --collect sh -c '%s' sh "$cgroup" "$name"
-	done
-done`, k.workloads()+podRetry)
+	return "RETRY='" + k.workloads() + podRetry + "'\n" + watchPods
 }
 
 // HiddenManifest returns where that script leaves a manifest if the host loses power while it runs.

@@ -25,16 +25,8 @@ var (
 //go:embed overrides.sh
 var OverridesScript string
 
-// readStamps prints the stamps and versions of the processes of all units and static pods, and the API server's lists of etcd servers.
-// It then lists those that have exited since they were found, because they would seem to run without a stamp. A zombie has no memory
-// pages. A process whose statm is merely unreadable is not listed.
-const readStamps = `frame "stamps"; [ -n "$environs$cmdlines" ] &&
-	grep -zHsE '^(` + StampEnv + `=|` + VersionEnv + `=|--etcd-servers(-overrides)?=)' $environs $cmdlines | tr '\0' '\n'
-frame "exited"; for f in $environs; do
-	pages=; read -r pages l 2>/dev/null <"${f%/*}/statm"
-	[ -d "${f%/*}" ] && [ "$pages" != 0 ] || echo "${f%/*}"
-done
-`
+//go:embed stamps.sh
+var readStamps string
 
 // Flags returns the values of a flag in the processes that ProbeScript found. The script prints only --etcd-servers and
 // --etcd-servers-overrides.

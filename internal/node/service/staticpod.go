@@ -64,6 +64,9 @@ func (StaticPods) Stamped(Service, string) string { return "" }
 // Begin returns "", because the kubelet watches the directory.
 func (StaticPods) Begin([]string) string { return "" }
 
+//go:embed restartpod.sh
+var restartPod string
+
 // Apply stops a container that must reread files other than its manifest. If the manifest changed after the container started, the
 // kubelet replaces the pod by itself. A kubelet may wait forever for an older pod of the same name that is gone, so it is restarted if
 // the manifest is a minute old and nothing runs.
@@ -75,28 +78,26 @@ func (k StaticPods) Apply(s Service, c Change) string {
 	if c == Restart {
 		find = k.free(s.Name) + fmt.Sprintf("p=$(own_containers %s %s 2>/dev/null | head -n 1)\n", s.Name, k.Crictl)
 	}
-	return k.workloads() + changedSince + find + fmt.Sprintf(`if [ -n "$p" ] && started=$(%[1]s inspect -o go-template --template '{{.info.pid}}' "$p" 2>/dev/null) && [ -d "/proc/$started" ]; then
-	changed_since "$started" %[3]s || systemd-run -q --no-block --collect %[1]s stop -t 30 "$p"
-elif ! own_pids %[2]s >/dev/null && [ "$(stat -c %%Y %[3]s)" -lt $(($(date +%%s) - 60)) ]; then systemctl restart %[4]s
-fi
-`, k.Crictl, s.Name, k.Path(s.Name), k.Kubelet)
+	return k.workloads() + changedSince + find + k.vars(s.Name) + restartPod
+}
+
+// vars sets the variables of a script that acts on one pod.
+func (k StaticPods) vars(name string) string {
+	return fmt.Sprintf("POD=%s MANIFEST=%s KUBELET=%s CRICTL='%s'\n", name, k.Path(name), k.Kubelet, k.Crictl)
 }
 
 // workloads returns Workloads for a script that lacks the layout's variables.
 func (k StaticPods) workloads() string { return "AT_MANIFESTS=" + k.Manifests + "\n" + Workloads }
 
-// changedSince defines changed_since PID FILE, which succeeds if the file was modified after the process started. It counts in
-// hundredths of a second, because a kubelet starts a pod within a second of seeing its manifest.
-const changedSince = `changed_since() {
-	read -r booted _ </proc/uptime
-	age=$(( ($(date +%s%N) - $(date -r "$2" +%s%N)) / 10000000 ))
-	[ "$age" -ge 0 ] && [ "$age" -le $(( ${booted%.*}${booted#*.} - $(sed 's/.*) //' "/proc/$1/stat" | cut -d' ' -f20) )) ]
-}
-`
+//go:embed changedsince.sh
+var changedSince string
+
+//go:embed signalpod.sh
+var signalPod string
 
 // signal kills a controller's process in an adopted cluster, whose hosts may lack crictl; the kubelet restarts it.
 func (k StaticPods) signal(name string) string {
-	return k.workloads() + `for p in $(own_pids ` + name + `); do kill "$p" || true; done` + "\n"
+	return k.workloads() + k.vars(name) + signalPod
 }
 
 // free breaks a deadlock: the kubelet needs the API to replace etcd's pod, and the API needs etcd. See freekubelet.sh.
@@ -114,10 +115,7 @@ func (StaticPods) SetOverridesAside(string) string { return ":" }
 
 // Diagnose prints the container's state and its newest log or, if there is none, the kubelet's messages about it.
 func (k StaticPods) Diagnose(name string) string {
-	return fmt.Sprintf(`%[1]s ps -a --label io.kubernetes.pod.namespace=kube-system --name '^%[2]s$' 2>/dev/null | sed 1d | head -n 1
-f=$(ls -t /var/log/pods/kube-system_%[2]s-*/%[2]s/*.log 2>/dev/null | head -n 1)
-if [ -n "$f" ]; then tail -n 300 "$f" | cut -d' ' -f4- | %[3]s; else
-	journalctl -q -u kubelet -n 300 --no-pager -o cat 2>/dev/null | grep -F %[2]s | %[3]s; fi`, k.Crictl, name, lastLines)
+	return diagnoseText + "diagnose_pod " + name + " " + k.Crictl
 }
 
 var _, _ Kind = Systemd{}, StaticPods{}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	_ "embed"
 	"fmt"
 	"strings"
 
@@ -29,12 +30,15 @@ func (Systemd) Stamped(s Service, stamp string) string {
 	return strings.Replace(s.Unit, "[Service]\n", env, 1)
 }
 
+//go:embed opendirs.sh
+var openDirs string
+
 // Begin enables the units and runs daemon-reload, only once because that runs all generators. First it makes the directories above the
 // binaries accessible, because services run as their own users and existing directories may be more restrictive.
 func (Systemd) Begin(names []string) string {
 	units := lists.Map(names, func(n string) string { return " " + unitOf(n) })
 	own := layout.Quorate()
-	return fmt.Sprintf("for d in %[2]s %[3]s %[3]s/*/ %[4]s; do [ ! -d \"$d\" ] || chmod go+rx \"$d\"; done\n"+
+	return openDirs + fmt.Sprintf("open_dirs %[2]s %[3]s %[3]s/*/ %[4]s\n"+
 		"systemctl unmask -q --no-reload%[1]s; systemctl enable -q --no-reload%[1]s; systemctl daemon-reload\n",
 		strings.Join(units, ""), own.State, own.BinDir, own.Store)
 }
@@ -55,18 +59,15 @@ func (Systemd) Apply(s Service, c Change) string {
 	return ""
 }
 
+//go:embed movedropins.sh
+var moveDropIns string
+
 // SetOverridesAside moves the drop-ins that change the service's commands. Others stay, because users may set a proxy or a limit.
 func (Systemd) SetOverridesAside(name string) string {
-	return fmt.Sprintf(`for f in /etc/systemd/system/%[1]s.d/*.conf /run/systemd/system/%[1]s.d/*.conf; do
-	[ -f "$f" ] && grep -q '^[[:space:]]*Exec' "$f" || continue
-	mkdir -p -m 700 %[2]s; mkdir -p "$k${f%%/*}"; mv "$f" "$k$f"; echo "$f"; echo "$k$f"
-	rmdir "${f%%/*}" 2>/dev/null || true
-done`, unitOf(name), layout.Quorate().Kept)
+	return fmt.Sprintf("UNIT=%s AT_KEPT=%s\n", unitOf(name), layout.Quorate().Kept) + moveDropIns
 }
 
 // Diagnose prints the unit's state, drop-ins and journal. It adds SELinux denials, which a service's own log does not explain.
 func (Systemd) Diagnose(name string) string {
-	return fmt.Sprintf(`systemctl is-active %[1]s || true; systemctl show -p DropInPaths %[1]s | grep =. || true; journalctl -q -u %[1]s -n 300 --no-pager -o cat 2>/dev/null |
-	%[2]s
-%[3]s`, name, lastLines, denials)
+	return diagnoseText + "diagnose_unit " + name
 }

@@ -2,17 +2,15 @@ package adopt
 
 import (
 	"context"
+	_ "embed"
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
 )
 
-// refsScript lists the files that contain one of the addresses in $1, except those of kubeadm and of the system's networking.
-const refsScript = `export LC_ALL=C
-set -- $1
-for a; do set -- "$@" -e "$a"; shift; done
-timeout 5 grep -rIlwF -D skip "$@" $PLACES 2>/dev/null | grep -vE "^($AT_KUBERNETES/|$KNOWN)" | head -n 100`
+//go:embed refs.sh
+var refsScript string
 
 // findReferences searches the hosts for files that contain the address of a control plane node or an etcd member.
 func (f *Survey) findReferences(ctx context.Context) {

@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io"
@@ -104,13 +105,8 @@ type batch struct {
 const listSegments = `[ -d "$1" ] || exit 0
 cd "$1" && { LC_ALL=C ls -ln 2>/dev/null || LC_ALL=C ls -ln; }`
 
-const readSegments = `cd "$1" || exit 1
-shift
-for name; do
-	if [ -f "$name" ]; then frame "$name"; cat -- "$name"; fi
-done
-frame_end
-`
+//go:embed segments.sh
+var readSegments string
 
 func segmentsOn(ctx context.Context, h host.Host, dir string) ([]history.Segment, error) {
 	out, err := host.Output(ctx, h, host.Script{What: "list " + dir, Text: listSegments, Args: []string{dir}})

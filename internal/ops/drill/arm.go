@@ -31,26 +31,11 @@ const (
 	hostLimit = 30 * time.Second
 )
 
-// armScript starts a fault's unit, and waits until the fault is active. $1: its ID, $2: its script, $3: its time limit in seconds.
-const armScript = `set -e; umask 077; d=$AT_RUN/drill/$1
-rm -f $AT_RUN/drill.said; mkdir -p "$d"; printf '%s' "$2" >"$d/new"; mv "$d/new" "$d/fault"
-systemd-run -q --collect --unit "quorate-drill-$1" -p "RuntimeMaxSec=$3" -p "ExecStopPost=/bin/sh $d/fault undo" /bin/sh "$d/fault" hold
-for _ in $(seq 1000); do
-	[ ! -e "$d/made" ] || exit 0
-	[ -d "$d" ] || { cat $AT_RUN/drill.said >&2; exit 1; }
-	sleep 0.02
-done
-echo "it was not made in time" >&2; exit 1`
+//go:embed arm.sh
+var armScript string
 
-// undoScript undoes and lists all faults on a host. It keeps the marker files for powered-off hosts.
-const undoScript = `for d in $AT_RUN/drill/*; do
-	[ -e "$d" ] || continue
-	if [ -f "$d" ]; then echo "off ${d##*/}"; continue; fi
-	sed -n "s/^ACTION='\(.*\)'/undid \1/p" "$d/fault" 2>/dev/null
-	systemctl stop "quorate-drill-${d##*/}" 2>/dev/null
-	if [ -e "$d/fault" ]; then sh "$d/fault" undo || failed=1; else rm -rf "$d"; fi
-done
-exit "${failed:-0}"`
+//go:embed undo.sh
+var undoScript string
 
 func (r *Runner) sh(ctx context.Context, id model.HostID, what, text string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, hostLimit)

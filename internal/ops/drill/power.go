@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"os"
@@ -19,12 +20,8 @@ import (
 // A powered-off host cannot undo its own fault. A local process that outlives quorate does so instead, and a marker file on another host
 // lets "quorate drill undo" do it from any machine.
 
-// powerScript keeps a host powered off until its stdin is closed. Its stdout may have no reader by then. $1 is the power-off command, and
-// $2 the power-on command.
-const powerScript = `trap '' PIPE HUP INT TERM
-if said=$(sh -c "$1" 2>&1 </dev/null); then echo; read -r _; else echo "failed:" $said; fi
-for _ in 1 2 3 4 5 6; do sh -c "$2" </dev/null >/dev/null 2>&1 && exit; sleep 5; done
-exit 1`
+//go:embed power.sh
+var powerScript string
 
 func (r *Runner) powerCommand(ctx context.Context, id model.HostID, args ...string) *exec.Cmd {
 	h, _ := r.File.Host(string(id))

@@ -3,6 +3,7 @@ package rotate
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"encoding/base64"
 	"fmt"
 	"maps"
@@ -22,17 +23,10 @@ import (
 
 const usualPlaces = "/etc /opt /root/.kube /home/*/.kube " + layout.AddedCAs
 
-// copiesScript lists the small files in the usual places that contain one of the lines in $1, except those in $2. A file that is in $3
-// is listed as used. $4 is the kubelet's directory, which is searched without the volumes of pods.
-const copiesScript = `among() { for o in $2; do [ ! "$1" -ef "$o" ] || return 0; done; return 1; }
-frame copies
-{ find ` + usualPlaces + ` -xdev -type f -size -200k
-	find "$4" -maxdepth 2 -type f -size -200k
-	[ -z "$3" ] || find -L $3 -maxdepth 0 -type f -size -200k
-} 2>/dev/null | sort -u | xargs -r -d '\n' grep -lsF -e "$1" | while IFS= read -r f; do
-	if among "$f" "$2"; then :; elif among "$f" "$3"; then echo "used $f"; else echo "other $f"; fi
-done
-frame_end`
+//go:embed cacopies.sh
+var copiesText string
+
+var copiesScript = "PLACES='" + usualPlaces + "'\n" + copiesText
 
 // otherCopies returns notes about the copies of CA certificates on the hosts that quorate does not update, with their consequence. It
 // refuses if a component reads one of them. read has any files of the components beyond those that namedByComponents returns.

@@ -61,7 +61,7 @@ func Balancer(in Inputs) (service.Service, error) {
 		"Type=notify",
 		"NotifyAccess=all",
 		"ExecStart=" + binary + " -config " + at.Config,
-		`ExecReload=+/bin/sh -c 'if [ /proc/$MAINPID/exe -ef ` + binary + ` ]; then kill -HUP $MAINPID; else kill -USR2 $MAINPID; fi'`,
+		"ExecReload=+/bin/sh -c '" + unitScript(lbReloadText, "@BINARY@", binary) + "'",
 		"WatchdogSec=15",
 		"Restart=always",
 		"RestartSec=200ms",

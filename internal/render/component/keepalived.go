@@ -2,6 +2,7 @@ package component
 
 import (
 	"cmp"
+	_ "embed"
 	"errors"
 	"fmt"
 	"strings"
@@ -66,13 +67,9 @@ func Keepalived(in Inputs) (service.Service, error) {
 
 // keepalivedTest validates a configuration. If that has a vrrp_script, Keepalived 2.2 ends the test by signaling its own process group,
 // whatever the result. Its output decides in that case.
-const keepalivedTest = `said=$(setsid "$1" --config-test --use-file "$2" 2>&1)
-case $? in
-0) exit 0 ;;
-143) [ -n "$said" ] || exit 0 ;;
-esac
-echo "$said" >&2
-exit 1`
+//
+//go:embed keepalivedtest.sh
+var keepalivedTest string
 
 // vipInterface returns the interface for the virtual IP: the one in the cluster file, or else the one with the host's address. While
 // neither is known it returns a placeholder, which is never written to a host.

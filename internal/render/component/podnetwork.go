@@ -132,10 +132,8 @@ func routesWatch(in Inputs, family string) string {
 	if in.Spec.Network.HasIPv6() {
 		link = ""
 	}
-	// The sleep gives the monitor time to start listening.
-	script := fmt.Sprintf("while :; do sh -c 'echo $$; exec ip %[1]s monitor route' | { read monitor; sleep 0.2; "+
-		"grep '^route replace' %[2]s | ip %[1]s -force -batch -; grep -E -m 1 '^Deleted .* proto %[3]s|proto kernel %[4]s'; "+
-		"kill $monitor; }; done", family, in.Layout.PodNetwork.Routes, routeProtocol, link)
+	script := unitScript(routesWatchText, "@FAMILY@", family, "@ROUTES@", in.Layout.PodNetwork.Routes, "@PROTOCOL@", routeProtocol,
+		"@SCOPE@", link)
 	return strings.Join(slices.Concat([]string{
 		"[Unit]",
 		"Description=Put back routes to the pods of other hosts",

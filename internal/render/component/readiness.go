@@ -32,13 +32,12 @@ const admit = `nft delete table ` + refusal + ` 2>/dev/null`
 //
 // If any of these commands fails, the API server still runs.
 func onlyReady(port string) []string {
+	start := unitScript(apiStartText, "@LOOPBACK@", layout.Loopback, "@ADDRESS@", net.JoinHostPort(layout.Loopback, port), "@ADMIT@", admit,
+		"$", "$$") // systemd's escape
 	return []string{
 		"ExecStartPre=+-/bin/sh -c '" + refuse(port) + "'",
-		`ExecStartPost=+-/bin/sh -c 'for i in $$(seq 150); do curl -skf --noproxy ` + layout.Loopback +
-			` -m 2 -o /dev/null https://` + net.JoinHostPort(layout.Loopback, port) +
-			`/readyz && break; sleep 0.2; done; ` + admit + ` || :'`,
-		`ExecStop=+-/bin/sh -c 'kill -TERM ${MAINPID} && sleep 2.5 && ` + refuse(port) +
-			`; while kill -0 ${MAINPID}; do sleep 0.1; done 2>/dev/null'`,
+		"ExecStartPost=+-/bin/sh -c '" + start + "'",
+		"ExecStop=+-/bin/sh -c '" + unitScript(apiStopText, "@REFUSE@", refuse(port)) + "'",
 		"ExecStopPost=+-/bin/sh -c '" + admit + " || :'",
 	}
 }

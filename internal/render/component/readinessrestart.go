@@ -1,6 +1,9 @@
 package component
 
 import (
+	_ "embed"
+	"strings"
+
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/service"
 )
@@ -22,43 +25,31 @@ nft "add table ` + refusal + `; flush table ` + refusal + `;
 		`https://$at_api:$PORT_API_SERVER/readyz`
 )
 
+// gateScript fills in the placeholders of gateunit.sh or gatepod.sh.
+func gateScript(at layout.Layout, text string) string {
+	parts := strings.NewReplacer("@TABLE@", refusal, "@CLOSE@\n", closeGate, "@WHERE@", service.Where(at), "@READYZ@", queryReadyz)
+	return at.Script(gateNeedsNft + parts.Replace(text))
+}
+
+//go:embed gateunit.sh
+var gateUnitText string
+
 // RestartGated returns a script that restarts an adopted API server's unit. New connections are refused until the server is ready again,
 // for at most a minute.
 func RestartGated(at layout.Layout) string {
-	return at.Script(gateNeedsNft + `unit=$UNIT_API_SERVER.service
-open() { nft delete table ` + refusal + ` 2>/dev/null; systemctl stop quorate-gate.timer quorate-gate.service 2>/dev/null; }
-open
-trap open EXIT
-trap 'exit 1' HUP INT TERM
-systemd-run -q --collect --unit=quorate-gate --on-active=60 --timer-property=AccuracySec=1s nft delete table ` + refusal + ` || exit
-` + closeGate + `old=$(systemctl show -p MainPID --value $unit)
-[ "$old" = 0 ] || sleep 1 # for the requests on connections that were just accepted
-systemctl daemon-reload
-systemctl reset-failed -q $unit 2>/dev/null
-systemctl restart --no-block $unit || exit
-end=$(($(date +%s) + 60))
-while [ "$(date +%s)" -lt $end ]; do
-	sleep 0.2
-	new=$(systemctl show -p MainPID --value $unit)
-	[ "$new" != "$old" ] && [ "$new" != 0 ] || continue
-	` + service.Where(at) + `
-	! ` + queryReadyz + ` || break
-done
-`)
+	return gateScript(at, gateUnitText)
 }
+
+//go:embed gatepod.sh
+var gatePodText string
 
 // GatePod returns a script to run just before an adopted API server stops, or its manifest changes. New connections are refused until
 // another server process is ready, for at most a minute. They are admitted again even if the caller disconnects.
 func GatePod(at layout.Layout) string {
-	return at.Script(gateNeedsNft + `old=$(ss -Hltnp "sport = :$PORT_API_SERVER" | sed -n 's/.*pid=\([0-9]*\),.*/\1/p' | head -n 1)
-[ -n "$nft" ] || exit 0
-` + service.Where(at) + `
-systemctl stop quorate-gate.service 2>/dev/null
-systemd-run -q --collect --unit=quorate-gate -p RuntimeMaxSec=60 -p "ExecStopPost=-$nft delete table ` + refusal + `" \
-	sh -c "while [ -e /proc/${old:-none} ]; do sleep 0.1; done; until ` + queryReadyz + `; do sleep 0.1; done" || exit
-` + closeGate + `[ -z "$old" ] || sleep 1 # for the requests on connections that were just accepted
-`)
+	return gateScript(at, gatePodText)
 }
 
 // AwaitGate is a script that returns once GatePod admits new connections again.
-const AwaitGate = `while systemctl is-active -q quorate-gate.service; do sleep 0.2; done`
+//
+//go:embed awaitgate.sh
+var AwaitGate string

@@ -1,6 +1,7 @@
 package component
 
 import (
+	_ "embed"
 	"net"
 
 	"quorate.dev/quorate/internal/config/layout"
@@ -85,8 +86,11 @@ func balancerChecks(at layout.Layout) []service.Request {
 	return []service.Request{{URL: local(at.Balancer.HealthPort, "/healthz"), Seconds: 2}}
 }
 
+//go:embed balancerstamp.sh
+var balancerStampText string
+
 func balancerStamp(at layout.Layout) string {
-	return "l=$(response " + at.Unit(model.Balancer) + `.1) && case $l in *'"stamp":"'*) l=${l#*'"stamp":"'}; echo "${l%%'"'*}" ;; esac`
+	return "l=$(response " + at.Unit(model.Balancer) + ".1) && {\n" + balancerStampText + "}"
 }
 
 func routesStamp(at layout.Layout) string {

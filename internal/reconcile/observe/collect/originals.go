@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	_ "embed"
 	"errors"
 	"fmt"
 	"net"
@@ -84,6 +85,9 @@ func (o *Observer) findClone(ctx context.Context, ob *observe.Observation, share
 	return "", nil
 }
 
+//go:embed routes.sh
+var routesScript string
+
 // oldSource returns the address of an etcd member that a host would still reach from its previous address after the move, or "". That
 // includes its own member, if the new address is a secondary one.
 func oldSource(ctx context.Context, h host.Runner, ob *observe.Observation, m model.Move) (string, error) {
@@ -95,7 +99,7 @@ func oldSource(ctx context.Context, h host.Runner, ob *observe.Observation, m mo
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	routes, err := host.Output(ctx, h, host.Script{What: "ip route get", Text: `for a; do ip -o route get "$a" || exit; done`, Args: peers})
+	routes, err := host.Output(ctx, h, host.Script{What: "ip route get", Text: routesScript, Args: peers})
 	if err != nil {
 		return "", fmt.Errorf("its routes to the etcd members (%s): %s", strings.Join(peers, ", "), host.Reason(err, h.Name()))
 	}

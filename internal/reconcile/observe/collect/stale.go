@@ -2,6 +2,7 @@ package collect
 
 import (
 	"context"
+	_ "embed"
 	"maps"
 	"reflect"
 	"slices"
@@ -17,10 +18,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// staleScript prints the lines that have one of the addresses in $1, each after its path. The other arguments are API clients.
-const staleScript = `addresses=$1; shift
-[ ! -e $pending_restarts ] || echo pending
-{ shared_files; component_files "$@"; } | cut -d' ' -f2 | sort -u | xargs grep -HsiwF -e "$addresses" || true`
+//go:embed stale.sh
+var staleScript string
 
 // staleFiles has the results of the search for some moves.
 type staleFiles struct {

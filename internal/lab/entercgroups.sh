@@ -1,0 +1,3 @@
+# Usage: FILE... -- COMMAND...
+# Joins cgroups by writing its PID to each file, and then runs the command.
+while [ "$1" != -- ]; do echo $$ > "$1"; shift; done; shift; exec "$@"

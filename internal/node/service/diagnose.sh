@@ -1,0 +1,29 @@
+# last_lines: a filter that keeps the last lines of a log, without stack traces.
+last_lines() {
+	grep -vE '^[[:space:]]|^goroutine |^created by |^[[:alnum:]_./*()-]+\([^ ]*(, [^ ]*)*\)$|"level":"info"|^$' |
+		tail -n 12 | cut -c1-500 || true
+}
+
+# diagnose_unit NAME: prints a unit's state, drop-ins and journal, and the recent denials if SELinux is enforcing.
+diagnose_unit() {
+	systemctl is-active "$1" || true
+	systemctl show -p DropInPaths "$1" | grep =. || true
+	journalctl -q -u "$1" -n 300 --no-pager -o cat 2>/dev/null | last_lines
+	if [ "$(getenforce 2>/dev/null)" = Enforcing ]; then
+		echo 'SELinux is enforcing on this host; to see denials: ausearch -m AVC -ts recent (a node-local load balancer needs: setsebool -P httpd_can_network_connect 1)'
+		ausearch -m AVC -ts recent 2>/dev/null | grep -o 'avc: .*' | tail -n 3 | cut -c1-300 || true
+	fi
+}
+
+# diagnose_pod NAME CRICTL...: prints the state and the newest log of a static pod, or else the kubelet's messages about it.
+diagnose_pod() {
+	pod=$1
+	shift
+	"$@" ps -a --label io.kubernetes.pod.namespace=kube-system --name "^$pod\$" 2>/dev/null | sed 1d | head -n 1
+	f=$(ls -t /var/log/pods/kube-system_"$pod"-*/"$pod"/*.log 2>/dev/null | head -n 1)
+	if [ -n "$f" ]; then
+		tail -n 300 "$f" | cut -d' ' -f4- | last_lines
+	else
+		journalctl -q -u kubelet -n 300 --no-pager -o cat 2>/dev/null | grep -F "$pod" | last_lines
+	fi
+}

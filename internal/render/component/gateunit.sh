@@ -1,0 +1,21 @@
+# Restarts the API server's unit, and refuses new connections until it is ready. gateScript fills in the placeholders.
+unit=$UNIT_API_SERVER.service
+open() { nft delete table @TABLE@ 2>/dev/null; systemctl stop quorate-gate.timer quorate-gate.service 2>/dev/null; }
+open
+trap open EXIT
+trap 'exit 1' HUP INT TERM
+systemd-run -q --collect --unit=quorate-gate --on-active=60 --timer-property=AccuracySec=1s nft delete table @TABLE@ || exit
+@CLOSE@
+old=$(systemctl show -p MainPID --value $unit)
+[ "$old" = 0 ] || sleep 1 # for the requests on connections that were just accepted
+systemctl daemon-reload
+systemctl reset-failed -q $unit 2>/dev/null
+systemctl restart --no-block $unit || exit
+end=$(($(date +%s) + 60))
+while [ "$(date +%s)" -lt $end ]; do
+	sleep 0.2
+	new=$(systemctl show -p MainPID --value $unit)
+	[ "$new" != "$old" ] && [ "$new" != 0 ] || continue
+	@WHERE@
+	! @READYZ@ || break
+done
