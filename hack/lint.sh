@@ -63,17 +63,13 @@ darwin() {
 	GOOS=darwin GOARCH=arm64 go list -export ./cmd/quorate >/dev/null
 }
 
-# shells runs shellcheck, without these rules:
-#   SC1007          `a= b=` is how these scripts clear variables
-#   SC2034, SC2154  embedded scripts are concatenated, and use each other's variables
-#   SC2174          `mkdir -p -m` is meant to restrict only the last directory
-#   SC3013          `test -ef` is in POSIX.1-2024, and in dash and BusyBox
+# shells runs shellcheck, without SC1007: `a= b=` is how these scripts clear variables.
+# The .sh files below internal/ are checked by unit tests, once assembled: see internal/util/shelltest.
 shells() {
 	local status=0 shellcheck=(xargs shellcheck --format gcc --severity warning --exclude SC1007)
 	command -v shellcheck >/dev/null || { echo "shellcheck is not installed; next: make setup"; return 1; }
 	{ git ls-files '*.sh' .ci/run ':!internal'; git ls-files '*.bash'; } | "${shellcheck[@]}" || status=1
 	git grep -l -e '^#!/bin/sh' internal/lab/image | "${shellcheck[@]}" || status=1
-	git ls-files 'internal/*.sh' | "${shellcheck[@]}" --shell sh --exclude SC2034,SC2154,SC2174,SC3013 || status=1
 	return $status
 }
 

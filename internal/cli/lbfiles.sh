@@ -6,8 +6,10 @@ validate() { frame "asked $1"; "$1" -v 2>&1 | head -n 1; timeout 10 "$@" 2>&1; e
 show $own
 [ -z "$found" ] || { frame_end; exit 0; }
 if pid=$(own_pids haproxy); then
+	# shellcheck disable=SC2046 # one word for each file
 	show $(tr '\0' '\n' <"/proc/${pid%%[!0-9]*}/cmdline" | awk '$0 == "-f" { n = 1; next } /^-/ { n = 0 } n' |
 		while read -r f; do [ -d "$f" ] && ls "$f"/*.cfg || echo "$f"; done)
+	# shellcheck disable=SC2046 # one word for each flag and file
 	[ -z "$found" ] || validate haproxy -c $(for f in $found; do echo "-f $f"; done)
 fi
 given=$found

@@ -6,7 +6,6 @@ shift
 frame "missing"
 for tool in bash curl ip nsenter; do command -v $tool >/dev/null || { echo $tool; frame_end; exit 0; }; done
 
-# shellcheck disable=SC3013 # every shell has -ef
 find_pod() {
 	for cgroup; do
 		for file in $(grep -ls "$cgroup" /proc/[0-9]*/cgroup); do

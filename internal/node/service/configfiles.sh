@@ -3,7 +3,6 @@
 # that reads the file, or "-". A file may be listed more than once, and need not exist. They need the layout's variables.
 
 # pending_restarts names the components that must restart because their files have changed. A reboot restarts them too.
-# shellcheck disable=SC2034
 pending_restarts=$AT_RUN/pending-restarts
 
 # named_in FILE...: prints the configuration files and kubeconfigs that the files name.

@@ -7,7 +7,7 @@ last_lines() {
 # diagnose_unit NAME: prints a unit's state, drop-ins and journal, and the recent denials if SELinux is enforcing.
 diagnose_unit() {
 	systemctl is-active "$1" || true
-	systemctl show -p DropInPaths "$1" | grep =. || true
+	systemctl show -p DropInPaths "$1" | grep '=.' || true
 	journalctl -q -u "$1" -n 300 --no-pager -o cat 2>/dev/null | last_lines
 	if [ "$(getenforce 2>/dev/null)" = Enforcing ]; then
 		echo 'SELinux is enforcing on this host; to see denials: ausearch -m AVC -ts recent (a node-local load balancer needs: setsebool -P httpd_can_network_connect 1)'

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/topology"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -29,5 +30,13 @@ func TestNamesComeBack(t *testing.T) {
 		if got, err := os.ReadFile(file); err != nil || string(got) != topology.MergeHosts(old, block) {
 			t.Errorf("of %q it made %q (%v)", old, got, err)
 		}
+	}
+}
+
+// Hosts store names.sh and its digest is compared, so even a new comment would add a step to the plans of existing clusters.
+func TestNamesScriptIsUnchanged(t *testing.T) {
+	const want = "3df5c4b0ac52495b6cbcfba2ccade7d5b4ef6f129f37d839e337c50d9f404981"
+	if got := host.Sum([]byte(namesScript)); got != want {
+		t.Errorf("names.sh has the digest %s, want %s", got, want)
 	}
 }

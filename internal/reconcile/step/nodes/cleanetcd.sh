@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # The part of clean.sh for a cluster whose etcd is an adopted systemd unit. The binaries stay.
 
 # A unit of that name may belong to something else. A member has the cluster's etcd CA and uses its data directory.

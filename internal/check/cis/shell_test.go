@@ -1,0 +1,17 @@
+package cis
+
+import (
+	"testing"
+
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/util/shelltest"
+)
+
+func TestShellcheck(t *testing.T) {
+	sent := hosttest.Scripts(t, func(h host.Host) {
+		look(t.Context(), h, layout.Systemd())
+	})
+	shelltest.Check(t, sent...)
+}
