@@ -9,18 +9,18 @@ import (
 
 // variable is an assignment of an environment file or of Environment=.
 type variable struct {
-	name     string
-	file     int
-	from, to int    // the span of its value, including quotes
-	chars    []char // its value
-	escaped  bool   // the value contains escapes
-	inWord   *word  // its word in Environment=
-	unsure   bool   // systemd versions disagree on whether it takes effect
+	name      string
+	file      int
+	from, to  int    // the span of its value, including quotes
+	chars     []char // its value
+	escaped   bool   // the value contains escapes
+	inWord    *word  // its word in Environment=
+	ambiguous bool   // systemd versions disagree on whether it takes effect
 }
 
 // readEnvironment reads a file of EnvironmentFile= by the rules of systemd.exec(5).
 func readEnvironment(file int, text string) (out []variable) {
-	unsure := -1 // the start of the line after a comment that ends in a backslash
+	ambiguous := -1 // the start of the line after a comment that ends in a backslash
 	for at := 0; at < len(text); {
 		for at < len(text) && blank(text[at]) {
 			at++
@@ -31,7 +31,7 @@ func readEnvironment(file int, text string) (out []variable) {
 		end, next := lineBreak(text, at)
 		if text[at] == '#' || text[at] == ';' {
 			if continued(text[at:end]) && next == end+1 { // \r\n ends the comment in every systemd version
-				unsure = next
+				ambiguous = next
 			}
 			at = end
 			continue
@@ -42,7 +42,7 @@ func readEnvironment(file int, text string) (out []variable) {
 			continue
 		}
 		v := variable{name: strings.TrimSpace(text[at : at+eq]), file: file}
-		v.unsure = unsure >= 0 && strings.TrimLeft(text[unsure:at], " \t") == ""
+		v.ambiguous = ambiguous >= 0 && strings.TrimLeft(text[ambiguous:at], " \t") == ""
 		at = v.readValue(text, at+eq+1)
 		out = append(out, v)
 	}
@@ -57,7 +57,7 @@ func (v *variable) readValue(text string, at int) int {
 	v.from, v.to = at, at
 	var quote byte
 	before := true // no unquoted text yet, so a quote opens a string
-	solid := 0     // this many bytes are exempt from trimming
+	protected := 0 // this many bytes are exempt from trimming
 	for ; at < len(text); at++ {
 		b := text[at]
 		if (b == '\n' || b == '\r') && quote == 0 {
@@ -79,10 +79,10 @@ func (v *variable) readValue(text string, at int) int {
 			v.chars = append(v.chars, char{b, at})
 		}
 		if quote != 0 || !blank(b) {
-			solid, v.to = len(v.chars), min(at+1, len(text))
+			protected, v.to = len(v.chars), min(at+1, len(text))
 		}
 	}
-	v.chars = v.chars[:solid]
+	v.chars = v.chars[:protected]
 	return at
 }
 
@@ -105,7 +105,7 @@ func (u Unit) certain() error {
 	for _, v := range u.vars {
 		used := u.prefix != "" && strings.HasPrefix(v.name, u.prefix) ||
 			strings.Contains(u.exec.value, "${"+v.name+"}") || slices.Contains(strings.Fields(u.exec.value), "$"+v.name)
-		if v.unsure && used {
+		if v.ambiguous && used {
 			f := u.files[v.file]
 			return fmt.Errorf("%s:%d: the comment before this line ends in a backslash, so systemd ignores %s before version 254 and reads it in "+
 				"later versions; remove the backslash", f.Path, lineOf(f.Text, v.from), v.name)

@@ -128,7 +128,7 @@ type commandLine interface {
 	setValue(f Flag, value string) ([]edit, error)
 	remove(f Flag) ([]edit, error)
 	// insert adds a flag after another, or at the end.
-	insert(behind *Flag, name, value string) ([]edit, error)
+	insert(preceding *Flag, name, value string) ([]edit, error)
 }
 
 // setFlag returns the edits that give a flag these values, or remove it if there are none. It returns no edits if nothing changes.

@@ -99,14 +99,14 @@ func (k Kubeconfig) path(f Field) []string {
 func (k Kubeconfig) Set(f Field, to string) (Kubeconfig, error) {
 	path := k.path(f)
 	parent := path[:len(path)-1]
-	behind := "none"
+	preceding := "none"
 	if f == TLSServerName {
-		behind = Server.String()
+		preceding = Server.String()
 	}
-	if n := k.doc.find(parent...); k.doc.find(path...) == nil && behind == "none" || n == nil {
+	if n := k.doc.find(parent...); k.doc.find(path...) == nil && preceding == "none" || n == nil {
 		return Kubeconfig{}, fmt.Errorf("the kubeconfig has no %s in %s", f, strings.Join(parent, "."))
 	}
-	edits, err := k.doc.setKey(k.doc.find(parent...), f.String(), behind, to)
+	edits, err := k.doc.setKey(k.doc.find(parent...), f.String(), preceding, to)
 	if err != nil {
 		return Kubeconfig{}, fmt.Errorf("%s: %w", f, err)
 	}
@@ -117,7 +117,7 @@ func (k Kubeconfig) Set(f Field, to string) (Kubeconfig, error) {
 			return
 		}
 		for i := 0; i < len(in.Content); i += 2 {
-			if in.Content[i].Value == behind {
+			if in.Content[i].Value == preceding {
 				in.Content = slices.Insert(in.Content, i+2, &yaml.Node{Kind: yaml.ScalarNode, Value: f.String()},
 					&yaml.Node{Kind: yaml.ScalarNode, Value: to})
 				return

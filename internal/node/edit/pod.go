@@ -15,11 +15,11 @@ import (
 // Pod is an existing static pod manifest. Its settings are those of the first container, which is the only one in control plane
 // manifests.
 type Pod struct {
-	doc     document
-	program []string
-	words   []place
-	flags   Flags
-	other   []string
+	doc    document
+	binary []string
+	words  []place
+	flags  Flags
+	other  []string
 }
 
 // place is one word of the command line: an item of command or args.
@@ -62,7 +62,7 @@ func ReadPod(text string) (Pod, error) {
 	}
 	words := lists.Map(p.words, func(w place) string { return w.node().Value })
 	if len(words) > 0 && !strings.HasPrefix(words[0], "-") {
-		p.program, words, p.words = words[:1], words[1:], p.words[1:]
+		p.binary, words, p.words = words[:1], words[1:], p.words[1:]
 	}
 	p.flags, p.other = readFlags(words)
 	return p, nil
@@ -135,7 +135,7 @@ func (p Pod) rest() any {
 	if spec, is := all["spec"].(map[string]any); is {
 		if list, is := spec["containers"].([]any); is && len(list) > 0 {
 			if c, is := list[0].(map[string]any); is {
-				c["command"], c["args"] = p.program, p.other
+				c["command"], c["args"] = p.binary, p.other
 			}
 		}
 	}
@@ -163,15 +163,15 @@ func (p Pod) remove(f Flag) ([]edit, error) {
 	return edits, err
 }
 
-func (p Pod) insert(behind *Flag, name, value string) ([]edit, error) {
+func (p Pod) insert(preceding *Flag, name, value string) ([]edit, error) {
 	if len(p.words) == 0 {
 		return nil, errors.New("the container has no flags to insert it after. Add it manually")
 	}
 	at := p.words[len(p.words)-1]
-	if behind != nil {
-		at = p.words[behind.at]
-		if behind.separate {
-			at = p.words[behind.at+1]
+	if preceding != nil {
+		at = p.words[preceding.at]
+		if preceding.separate {
+			at = p.words[preceding.at+1]
 		}
 	}
 	return p.doc.insertItem(at.list, at.i, "--"+name+"="+value)

@@ -88,9 +88,9 @@ func TestEnvironmentFilesAsSystemdReadsThem(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		said := map[string]string{}
+		output := map[string]string{}
 		for _, v := range readEnvironment(0, string(out)) { // its output uses the same quoting as its input
-			said[v.name] = stringOf(v.chars)
+			output[v.name] = stringOf(v.chars)
 		}
 		for _, key := range []string{"A", "B"} {
 			ours := ""
@@ -99,8 +99,8 @@ func TestEnvironmentFilesAsSystemdReadsThem(t *testing.T) {
 					ours = stringOf(v.chars)
 				}
 			}
-			if ours != said[key] {
-				t.Errorf("%s: %s is %q, systemd says %s", name, key, ours, fmt.Sprintf("%q", said[key]))
+			if ours != output[key] {
+				t.Errorf("%s: %s is %q, systemd says %s", name, key, ours, fmt.Sprintf("%q", output[key]))
 			}
 		}
 	}

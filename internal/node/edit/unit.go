@@ -17,7 +17,7 @@ type Unit struct {
 	settings []setting
 	exec     setting
 	vars     []variable
-	program  string
+	binary   string
 	args     []arg
 	flags    Flags
 	other    []string
@@ -125,8 +125,8 @@ func (u *Unit) readCommand() error {
 	if len(words) == 0 {
 		return errors.New("it is empty")
 	}
-	u.program = strings.TrimLeft(words[0].text(), "@-:+!|")
-	prefixes := strings.TrimSuffix(words[0].text(), u.program)
+	u.binary = strings.TrimLeft(words[0].text(), "@-:+!|")
+	prefixes := strings.TrimSuffix(words[0].text(), u.binary)
 	if strings.Contains(prefixes, "@") {
 		return errors.New("it overrides the process name (@), which is not supported")
 	}
@@ -162,7 +162,7 @@ func (u *Unit) addEnvironmentFlags() {
 }
 
 // Binary returns the executable in ExecStart.
-func (u Unit) Binary() string { return u.program }
+func (u Unit) Binary() string { return u.binary }
 
 // Flags returns the service's effective flags.
 func (u Unit) Flags() Flags { return u.flags }
@@ -193,7 +193,7 @@ func (u Unit) Set(name string, values ...string) (Unit, error) {
 	if err == nil {
 		err = verified(u.flags, out.flags, name, values)
 	}
-	if err == nil && (out.program != u.program || !slices.Equal(out.other, u.other)) {
+	if err == nil && (out.binary != u.binary || !slices.Equal(out.other, u.other)) {
 		err = fmt.Errorf("--%s cannot be changed here without affecting the rest of the command line. Change it manually", name)
 	}
 	if err != nil {

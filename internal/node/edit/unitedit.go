@@ -23,8 +23,8 @@ type arg struct {
 func (u Unit) expand(w word, literal bool) ([]arg, error) {
 	text := w.text()
 	if name := strings.TrimPrefix(text, "$"); !literal && name != text && name != "" && name[0] != '{' && name[0] != '$' {
-		v, there := u.lookup(name)
-		if !there {
+		v, exists := u.lookup(name)
+		if !exists {
 			return nil, nil
 		}
 		words, err := splitWords(v.file, v.chars, false)
@@ -97,7 +97,7 @@ func (u Unit) setValue(f Flag, value string) ([]edit, error) {
 	default:
 		whole = a.text[:len(a.text)-len(f.Value)] + value
 	}
-	if v, there := u.lookup(a.variable); there && u.used(a.variable) == 1 {
+	if v, exists := u.lookup(a.variable); exists && u.used(a.variable) == 1 {
 		return u.setVariable(v, value)
 	}
 	if f.separate {
@@ -217,12 +217,12 @@ func (u Unit) removeVariable(v variable) ([]edit, error) {
 }
 
 // insert adds a flag after another, or at the end of ExecStart. If the other flags have their own lines, so does this one.
-func (u Unit) insert(behind *Flag, name, value string) ([]edit, error) {
+func (u Unit) insert(preceding *Flag, name, value string) ([]edit, error) {
 	a := u.lastWord()
-	if behind != nil && behind.at >= 0 {
-		a = u.args[behind.at]
-		if behind.separate {
-			a = u.args[behind.at+1]
+	if preceding != nil && preceding.at >= 0 {
+		a = u.args[preceding.at]
+		if preceding.separate {
+			a = u.args[preceding.at+1]
 		}
 	}
 	text := u.files[a.file].Text

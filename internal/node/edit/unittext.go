@@ -66,17 +66,17 @@ func logicalLine(text string, at int) (chars []char, next int, err error) {
 		if bare := strings.TrimRight(line, " \t"); bare != line && continued(bare) && !comment {
 			return nil, 0, errors.New("spaces follow the backslash at the end of the line, which different systemd versions read differently")
 		}
-		goesOn := continued(line)
+		continues := continued(line)
 		if comment {
 			if first {
 				return nil, next, nil
 			}
-			goesOn, line = true, "" // skip the comment
+			continues, line = true, "" // skip the comment
 		}
 		for i := range len(line) {
 			chars = append(chars, char{line[i], from + i})
 		}
-		if !goesOn || end == len(text) {
+		if !continues || end == len(text) {
 			return chars, next, nil
 		}
 		if n := len(chars); !comment && n > 0 {

@@ -183,38 +183,38 @@ func (d document) removeItem(list *yaml.Node, i int) ([]edit, error) {
 }
 
 // insertItem adds an item after another in a sequence, in the same style.
-func (d document) insertItem(list *yaml.Node, behind int, value string) ([]edit, error) {
+func (d document) insertItem(list *yaml.Node, preceding int, value string) ([]edit, error) {
 	if err := printable(value); err != nil {
 		return nil, err
 	}
-	from, to, err := d.span(list.Content[behind])
+	from, to, err := d.span(list.Content[preceding])
 	if err != nil {
-		return nil, fmt.Errorf("line %d: %w", list.Content[behind].Line, err)
+		return nil, fmt.Errorf("line %d: %w", list.Content[preceding].Line, err)
 	}
-	item := written(d.text[from:to], value, inFlow(d.root, list.Content[behind], false))
+	item := written(d.text[from:to], value, inFlow(d.root, list.Content[preceding], false))
 	if list.Style&yaml.FlowStyle != 0 {
 		return []edit{{0, to, to, ", " + item}}, nil
 	}
 	start := lineStart(d.text, from)
 	if strings.TrimSpace(d.text[start:from]) != "-" {
-		return nil, fmt.Errorf("line %d: the item before it is not on its own line. Add it manually", list.Content[behind].Line)
+		return nil, fmt.Errorf("line %d: the item before it is not on its own line. Add it manually", list.Content[preceding].Line)
 	}
 	end := lineEnd(d.text, to)
 	return []edit{{0, end, end, "\n" + d.text[start:from] + item}}, nil
 }
 
 // setKey sets a mapping's key to a scalar. A missing key is inserted after another.
-func (d document) setKey(in *yaml.Node, key, behind, to string) ([]edit, error) {
+func (d document) setKey(in *yaml.Node, key, preceding, to string) ([]edit, error) {
 	if n := yamlnode.Value(in, key); n != nil {
 		return d.setScalar(n, to)
 	}
-	n := yamlnode.Value(in, behind)
+	n := yamlnode.Value(in, preceding)
 	if n == nil {
-		return nil, fmt.Errorf("there is neither %s nor %s", key, behind)
+		return nil, fmt.Errorf("there is neither %s nor %s", key, preceding)
 	}
 	from, end, err := d.span(n)
-	if err != nil || in.Style&yaml.FlowStyle != 0 || strings.TrimSpace(d.text[lineStart(d.text, from):from]) != behind+":" {
-		return nil, fmt.Errorf("%s cannot be added after %s here. Add it manually", key, behind)
+	if err != nil || in.Style&yaml.FlowStyle != 0 || strings.TrimSpace(d.text[lineStart(d.text, from):from]) != preceding+":" {
+		return nil, fmt.Errorf("%s cannot be added after %s here. Add it manually", key, preceding)
 	}
 	end = lineEnd(d.text, end)
 	return []edit{{0, end, end, "\n" + indentOf(d.text, from) + key + ": " + written("", to, false)}}, printable(to)

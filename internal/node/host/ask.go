@@ -46,18 +46,18 @@ func Query(ctx context.Context, h Runner, s Script) (Reply, error) {
 	if err != nil {
 		return Reply{}, Errorf(h.Name(), "%s: %w", s.What, err)
 	}
-	if l, ok := h.(interface{ hear([]byte) }); ok {
-		l.hear(a.Noise())
+	if l, ok := h.(interface{ recordNoise([]byte) }); ok {
+		l.recordNoise(a.Noise())
 	}
 	return a, nil
 }
 
-// lookLimit is the time limit for inspecting a host.
-const lookLimit = 30 * time.Second
+// inspectTimeout is the time limit for inspecting a host.
+const inspectTimeout = 30 * time.Second
 
 // Inspect is Query with a short time limit, for interactive use.
 func Inspect(ctx context.Context, h Host, s Script) (Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookLimit)
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	return Query(ctx, h, s)
 }

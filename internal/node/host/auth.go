@@ -20,7 +20,7 @@ const maxKeys = 5
 // credentials returns the authentication methods, in the order in which to try them. After the login, use the closer to disconnect from
 // the agents.
 func credentials(c Config) ([]ssh.AuthMethod, io.Closer, error) {
-	agentKeys, closer := askAgents(c.own.agent, os.Getenv("SSH_AUTH_SOCK"))
+	agentKeys, closer := queryAgents(c.own.agent, os.Getenv("SSH_AUTH_SOCK"))
 	signers, err := keys(c, agentKeys)
 	if err != nil {
 		closer.Close()
@@ -115,8 +115,8 @@ func sameKey(a, b ssh.Signer) bool {
 	return string(a.PublicKey().Marshal()) == string(b.PublicKey().Marshal())
 }
 
-// askAgents returns the keys of the SSH agents at these sockets, skipping any that is unavailable.
-func askAgents(sockets ...string) (signers []ssh.Signer, all closers) {
+// queryAgents returns the keys of the SSH agents at these sockets, skipping any that is unavailable.
+func queryAgents(sockets ...string) (signers []ssh.Signer, all closers) {
 	for i, sock := range sockets {
 		if sock == "" || slices.Contains(sockets[:i], sock) {
 			continue

@@ -146,8 +146,8 @@ func (b *bastion) await(ctx context.Context, c Config) error {
 		return b.err
 	}
 	own := &Error{Host: c.Name + jumpSuffix, Err: first.Err}
-	if first.away != nil {
-		own.away = unreachable{c.of}
+	if first.connectErr != nil {
+		own.connectErr = unreachable{c.of}
 	}
 	return own
 }

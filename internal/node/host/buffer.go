@@ -32,9 +32,9 @@ func (e *TooMuchError) reason() string {
 
 // buffer collects output up to a limit. It may be read while it is being written.
 type buffer struct {
-	most int           // the limit in bytes; 0 means maxStdout
-	drop int           // how many more bytes are discarded before it counts as full
-	full chan struct{} // closed when it becomes full; if nil, it never does
+	maxBytes int           // the limit in bytes; 0 means maxStdout
+	drop     int           // how many more bytes are discarded before it counts as full
+	full     chan struct{} // closed when it becomes full; if nil, it never does
 
 	mu      sync.Mutex
 	b       bytes.Buffer
@@ -46,8 +46,8 @@ type buffer struct {
 func (b *buffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	most := cmp.Or(b.most, maxStdout)
-	room := most - b.b.Len()
+	maxBytes := cmp.Or(b.maxBytes, maxStdout)
+	room := maxBytes - b.b.Len()
 	b.b.Write(p[:min(room, len(p))])
 	if len(p) <= room {
 		return len(p), nil
@@ -84,11 +84,11 @@ func (b *buffer) isOver() bool {
 	return b.over
 }
 
-// complaint returns the collected stderr, with a note if it was truncated.
-func (b *buffer) complaint() []byte {
+// stderrText returns the collected stderr, with a note if it was truncated.
+func (b *buffer) stderrText() []byte {
 	out := b.Bytes()
 	if b.isOver() {
-		out = append(out, fmt.Sprintf("\n(more than %d MiB; the rest was dropped)\n", b.most>>20)...)
+		out = append(out, fmt.Sprintf("\n(more than %d MiB; the rest was dropped)\n", b.maxBytes>>20)...)
 	}
 	return out
 }

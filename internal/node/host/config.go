@@ -49,7 +49,7 @@ type Config struct {
 
 	via  bool   // this is a jump host
 	of   string // the host in the cluster file that this connection is for
-	own  asked
+	own  sshSettings
 	test testConfig
 }
 
@@ -57,16 +57,16 @@ type Config struct {
 type testConfig struct {
 	noSudo   bool          // run commands as the login user
 	useSudo  bool          // use sudo even as root
-	root     string        // prefix of folders.Kept and folders.Run
+	root     string        // prefix of ownPaths.Kept and ownPaths.Run
 	owner    string        // owner of uploaded files
 	path     string        // PATH on the host
 	sessions int           // concurrent sessions per connection
 	limit    time.Duration // time limit of a command whose caller has set none
 }
 
-// folders locates quorate's directories on a host. Kept holds backups of replaced files, under the UTC time of the write and the file's
+// ownPaths locates quorate's directories on a host. Kept holds backups of replaced files, under the UTC time of the write and the file's
 // original path. Run holds locks, and the input and output of transient units.
-var folders = layout.Quorate()
+var ownPaths = layout.Quorate()
 
 // hostPath is the PATH of every command, the same for root and for sudo.
 const hostPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"

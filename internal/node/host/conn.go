@@ -37,9 +37,9 @@ func connect(ctx context.Context, c Config) (*conn, error) {
 		return nil, err
 	}
 	defer agent.Close()
-	var asking, asked atomic.Bool // whether the user is being, or was, prompted about the host key
-	keys, err := newHostKeys(c, func() { timer.Stop(); asking.Store(true); asked.Store(true) },
-		func() { timer.Reset(c.ConnectTimeout); asking.Store(false) })
+	var prompting, prompted atomic.Bool // whether the user is being, or was, prompted about the host key
+	keys, err := newHostKeys(c, func() { timer.Stop(); prompting.Store(true); prompted.Store(true) },
+		func() { timer.Reset(c.ConnectTimeout); prompting.Store(false) })
 	if err != nil {
 		return nil, err
 	}
@@ -52,15 +52,15 @@ func connect(ctx context.Context, c Config) (*conn, error) {
 		return nil, err
 	}
 	w := &wire{Conn: raw, ack: quickAck(raw)}
-	w.heard.Store(time.Now().UnixNano())
+	w.lastRead.Store(time.Now().UnixNano())
 	begun := time.Now()
-	ctx, hush := c.Pace.attentive(ctx, func() time.Time {
-		if asking.Load() {
-			w.heard.Store(time.Now().UnixNano())
+	ctx, stopWatching := c.Pace.withIdleTimeout(ctx, func() time.Time {
+		if prompting.Load() {
+			w.lastRead.Store(time.Now().UnixNano())
 		}
-		return time.Unix(0, w.heard.Load())
+		return time.Unix(0, w.lastRead.Load())
 	})
-	defer hush()
+	defer stopWatching()
 	stop := context.AfterFunc(ctx, func() { w.Close() })
 	sc, chans, reqs, err := ssh.NewClientConn(w, c.shown(), &ssh.ClientConfig{
 		User: c.User, Auth: methods, HostKeyCallback: keys.check, HostKeyAlgorithms: algos,
@@ -72,7 +72,7 @@ func connect(ctx context.Context, c Config) (*conn, error) {
 		w.Close()
 		return nil, explain(ctx, c, err)
 	}
-	if !asked.Load() {
+	if !prompted.Load() {
 		c.Pace.loggedIn(time.Since(begun))
 	}
 	n := &conn{
@@ -156,15 +156,15 @@ func (c *conn) close() {
 // window updates, so it counts as alive.
 type wire struct {
 	net.Conn
-	ack   func() // acknowledges received data at once
-	heard atomic.Int64
+	ack      func() // acknowledges received data at once
+	lastRead atomic.Int64
 }
 
 func (w *wire) Read(p []byte) (int, error) {
 	n, err := w.Conn.Read(p)
 	w.ack()
 	if n > 0 {
-		w.heard.Store(time.Now().UnixNano())
+		w.lastRead.Store(time.Now().UnixNano())
 	}
 	return n, err
 }
@@ -173,21 +173,21 @@ func (w *wire) Read(p []byte) (int, error) {
 func (c *conn) keepAlive(every time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
-	var asking atomic.Bool
+	var prompting atomic.Bool
 	for {
 		select {
 		case <-c.life.Done():
 			return
 		case <-tick.C:
 		}
-		if time.Since(time.Unix(0, c.wire.heard.Load())) > 3*every {
+		if time.Since(time.Unix(0, c.wire.lastRead.Load())) > 3*every {
 			c.close()
 			return
 		}
-		if asking.CompareAndSwap(false, true) {
+		if prompting.CompareAndSwap(false, true) {
 			go func() {
 				c.client.SendRequest("keepalive@openssh.com", true, nil)
-				asking.Store(false)
+				prompting.Store(false)
 			}()
 		}
 	}

@@ -72,15 +72,15 @@ func (h *sshHost) dialByCommand(ctx context.Context, network, addr string) (net.
 		argv = append(argv[:len(argv)-1], host, port)
 	}
 	out, in := io.Pipe()
-	said := &readiness{buffer: buffer{most: maxStderr}, ready: make(chan struct{})}
-	p, err := h.start(ctx, "dial "+addr, argv, in, said)
+	output := &readiness{buffer: buffer{maxBytes: maxStderr}, ready: make(chan struct{})}
+	p, err := h.start(ctx, "dial "+addr, argv, in, output)
 	if err != nil {
 		return nil, err
 	}
 	ended := make(chan error, 1)
 	go func() {
 		err := p.wait()
-		said.Write(p.error)
+		output.Write(p.error)
 		in.CloseWithError(io.EOF)
 		ended <- err
 	}()
@@ -89,15 +89,15 @@ func (h *sshHost) dialByCommand(ctx context.Context, network, addr string) (net.
 		return nil, lost(h.cfg.Name, "dial "+addr, err)
 	}
 	select {
-	case <-said.ready:
+	case <-output.ready:
 		return newNetConn(&commandConn{Reader: out, p: p, out: out}, network, addr), nil
 	case <-p.noisy:
 		go p.kill()
 		out.Close()
-		return nil, h.dialError(network, addr, endless(h.cfg.Name, "dial"))
+		return nil, h.dialError(network, addr, loginOutputError(h.cfg.Name, "dial"))
 	case err := <-ended:
 		if isExit(err) || err == nil {
-			return nil, h.dialError(network, addr, errors.New(said.why()))
+			return nil, h.dialError(network, addr, errors.New(output.why()))
 		}
 		return nil, lost(h.cfg.Name, "dial "+addr, err)
 	case <-ctx.Done():

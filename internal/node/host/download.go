@@ -15,14 +15,14 @@ const DownloadPart = 16 << 20
 
 // Download copies a file of any size from a host. It fails if the file changes during the transfer.
 func Download(ctx context.Context, h Host, file string, to io.Writer) error {
-	said, err := Output(ctx, h, Script{What: "read " + file, Text: `wc -c <"$1" && sha256sum <"$1"`, Args: []string{file},
+	output, err := Output(ctx, h, Script{What: "read " + file, Text: `wc -c <"$1" && sha256sum <"$1"`, Args: []string{file},
 		Data: []string{file}})
 	if err != nil {
 		return err
 	}
 	var size int64
 	var want string
-	if _, err := fmt.Sscan(said, &size, &want); err != nil {
+	if _, err := fmt.Sscan(output, &size, &want); err != nil {
 		return fmt.Errorf("read size and digest of %s: %w", file, err)
 	}
 	sum := sha256.New()

@@ -32,9 +32,9 @@ func Unreachable(err error) string {
 
 // Error is an error that occurred on one host.
 type Error struct {
-	Host string
-	Err  error
-	away error // an unreachable, if no connection could be made
+	Host       string
+	Err        error
+	connectErr error // an unreachable, if no connection could be made
 }
 
 // Errorf returns an *Error. The format should not include the host's name.
@@ -45,18 +45,18 @@ func Errorf(host, format string, args ...any) error {
 // Error returns one line that starts with the host's name.
 func (e *Error) Error() string {
 	s := e.Host + ": " + e.Err.Error()
-	if e.away != nil {
-		s += " (" + e.away.Error() + ")"
+	if e.connectErr != nil {
+		s += " (" + e.connectErr.Error() + ")"
 	}
 	return s
 }
 
 // Unwrap returns the wrapped errors.
 func (e *Error) Unwrap() []error {
-	if e.away == nil {
+	if e.connectErr == nil {
 		return []error{e.Err}
 	}
-	return []error{e.Err, e.away}
+	return []error{e.Err, e.connectErr}
 }
 
 // Reason returns an error's text without the host's name and reachability, for a line that already states both.

@@ -39,7 +39,7 @@ func (h *sshHost) exec(ctx context.Context, c call) (Result, error) {
 		secs := int(time.Until(end).Seconds()) + 3
 		argv = append([]string{"timeout", "-k", "5", strconv.Itoa(secs)}, argv...)
 	}
-	stdout, stderr := c.stdout, &buffer{most: maxStderr, drop: maxDropped}
+	stdout, stderr := c.stdout, &buffer{maxBytes: maxStderr, drop: maxDropped}
 	if stdout == nil {
 		stdout = &buffer{}
 	}
@@ -49,20 +49,20 @@ func (h *sshHost) exec(ctx context.Context, c call) (Result, error) {
 		return Result{}, err
 	}
 	go p.feed(c.stdin)
-	heard, stop := until(ctx, stdout.full, stderr.full, p.noisy)
+	waiting, stop := until(ctx, stdout.full, stderr.full, p.noisy)
 	defer stop()
-	_, err = await(heard, func() (struct{}, error) { return struct{}{}, p.wait() }, func(struct{}) {})
+	_, err = await(waiting, func() (struct{}, error) { return struct{}{}, p.wait() }, func(struct{}) {})
 	if over := p.tooMuch(h.cfg.Name, c.what, stdout, stderr); over != nil {
 		go p.kill()
 		return Result{}, over
 	}
 	if ctx.Err() != nil && err != nil && !isExit(err) {
 		go p.kill()
-		return Result{stdout.Bytes(), stderr.complaint()}, cutShort(ctx, h.cfg.Name, c.what, began)
+		return Result{stdout.Bytes(), stderr.stderrText()}, cutShort(ctx, h.cfg.Name, c.what, began)
 	}
 	stdout.Write(p.out)
 	stderr.Write(p.error)
-	res := Result{stdout.Bytes(), stderr.complaint()}
+	res := Result{stdout.Bytes(), stderr.stderrText()}
 	if bad := p.inputErr.Load(); bad != nil {
 		return res, Errorf(h.cfg.Name, "%s: read its input: %w", c.what, bad.error)
 	}
@@ -70,25 +70,25 @@ func (h *sshHost) exec(ctx context.Context, c call) (Result, error) {
 		return Result{}, Errorf(h.cfg.Name, "%s: the login shell did not run it and printed %q: give user %s a POSIX shell on that host",
 			c.what, lastLine(string(res.Stdout)+string(res.Stderr)), p.conn.cfg.User)
 	}
-	if user := sentTo(res.Stdout); !p.begun && user != "" {
+	if user := suggestedUser(res.Stdout); !p.begun && user != "" {
 		return Result{}, p.conn.cfg.notRoot(user)
 	}
-	return res, h.verdict(c, res, err)
+	return res, h.classifyExit(c, res, err)
 }
 
 // tooMuch returns an error if the command or the login shell exceeded the output limit.
 func (p *process) tooMuch(host, what string, stdout, stderr *buffer) error {
 	switch {
 	case p.isNoisy():
-		return endless(host, what)
+		return loginOutputError(host, what)
 	case stdout.isFull(), stderr.isFull():
 		return &TooMuchError{host, what, maxStdout}
 	}
 	return nil
 }
 
-// verdict distinguishes a failed process from a lost connection.
-func (h *sshHost) verdict(c call, res Result, err error) error {
+// classifyExit distinguishes a failed process from a lost connection.
+func (h *sshHost) classifyExit(c call, res Result, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -108,9 +108,9 @@ func isExit(err error) bool { return errors.As(err, new(*ssh.ExitError)) }
 
 // script runs shell code of any length, and parses its frames. The code is sent on stdin, before the input, so it does not appear in the
 // host's process list. If it fails, no frames are returned.
-func (h *sshHost) script(ctx context.Context, what, text string, stdin io.Reader, live *talk) (Reply, error) {
+func (h *sshHost) script(ctx context.Context, what, text string, stdin io.Reader, live *liveOutput) (Reply, error) {
 	if live == nil {
-		live = newTalk()
+		live = newLiveOutput()
 	}
 	if stdin == nil {
 		stdin = strings.NewReader("")
@@ -126,12 +126,12 @@ func (h *sshHost) script(ctx context.Context, what, text string, stdin io.Reader
 	if err != nil {
 		return Reply{}, err
 	}
-	answer, err := live.frames.Parse(res.Stdout)
+	reply, err := live.frames.Parse(res.Stdout)
 	if err != nil {
 		return Reply{}, Errorf(h.cfg.Name, "%s: %w", what, err)
 	}
-	h.heard.add(answer.Noise())
-	return answer, nil
+	h.loginNoise.add(reply.Noise())
+	return reply, nil
 }
 
 // evaluated returns the command that reads a script from stdin and runs it.
@@ -139,17 +139,17 @@ func evaluated(text string, args []string) []string {
 	return append([]string{"sh", "-c", `eval "$(head -c ` + strconv.Itoa(len(text)) + `)"`, "sh"}, args...)
 }
 
-// talk is a script's output, which may be read while it arrives.
-type talk struct {
+// liveOutput is a script's output, which may be read while it arrives.
+type liveOutput struct {
 	frames Frames
 	out    buffer
 	stream bool // as in Cmd
 }
 
-func newTalk() *talk { return &talk{frames: NewFrames()} }
+func newLiveOutput() *liveOutput { return &liveOutput{frames: NewFrames()} }
 
-// said reports whether a part contains a line so far.
-func (t *talk) said(part, line string) bool {
+// hasLine reports whether a part contains a line so far.
+func (t *liveOutput) hasLine(part, line string) bool {
 	return slices.Contains(strings.Split(t.frames.Partial(t.out.Bytes()).Text(part), "\n"), line)
 }
 
@@ -164,7 +164,7 @@ type process struct {
 	inputErr atomic.Pointer[readError]
 
 	stdout, stderr *skipper
-	heard          *noted
+	noise          *noiseLog
 	noisy          chan struct{} // closed if the login shell prints too much before the command starts
 	noisyOnce      sync.Once
 	// wait sets these: whether the command started and, if not, what was printed instead.
@@ -184,7 +184,7 @@ func (h *sshHost) start(ctx context.Context, what string, argv []string, stdout,
 		c.release()
 		return nil, err
 	}
-	p := &process{sess: sess, conn: c, first: first, heard: &h.heard, noisy: make(chan struct{})}
+	p := &process{sess: sess, conn: c, first: first, noise: &h.loginNoise, noisy: make(chan struct{})}
 	p.stdout, p.stderr = newSkipper(stdout, mark, p.tooNoisy), newSkipper(stderr, mark, p.tooNoisy)
 	sess.Stdout, sess.Stderr = p.stdout, p.stderr
 	if p.stdin, err = sess.StdinPipe(); err == nil {
@@ -221,8 +221,8 @@ func (p *process) wait() error {
 	noise, p.out = p.stdout.end()
 	more, p.error = p.stderr.end()
 	p.begun = p.stdout.begun
-	p.heard.add(noise)
-	p.heard.add(more)
+	p.noise.add(noise)
+	p.noise.add(more)
 	return err
 }
 

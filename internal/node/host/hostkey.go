@@ -17,8 +17,8 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// asking serializes prompts about host keys, and writes to known_hosts.
-var asking sync.Mutex
+// promptMu serializes prompts about host keys, and writes to known_hosts.
+var promptMu sync.Mutex
 
 // hostKeys verifies host keys strictly against known_hosts. An unknown key needs confirmation, and a changed key is always rejected.
 type hostKeys struct {
@@ -105,8 +105,8 @@ func (k *hostKeys) check(addr string, remote net.Addr, key ssh.PublicKey) error 
 	}
 	k.pause()
 	defer k.resume()
-	asking.Lock()
-	defer asking.Unlock()
+	promptMu.Lock()
+	defer promptMu.Unlock()
 	// In the meantime, the key may have been accepted for another host at the same address.
 	if err = k.lookup(addr, remote, key); !errors.As(err, &bad) || len(bad.Want) > 0 {
 		return err

@@ -166,7 +166,7 @@ func (h *sshHost) size(ctx context.Context, paths []string) int64 {
 	if len(paths) == 0 {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookLimit)
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	res, _ := h.exec(ctx, call{argv: append([]string{"du", "-scbH", "--"}, paths...), what: "measure " + paths[0]})
 	total, _, _ := strings.Cut(lastLine(strings.ReplaceAll(string(res.Stdout), "\t", " ")), " ")

@@ -42,12 +42,12 @@ func login(ctx context.Context, c Config) (*conn, error) {
 	return n, other
 }
 
-// sendsAway matches the message with which cloud images respond to any command from root.
-var sendsAway = regexp.MustCompile(`[Pp]lease login as the user "?([\w.-]+)"?`)
+// loginAsPattern matches the message with which cloud images respond to any command from root.
+var loginAsPattern = regexp.MustCompile(`[Pp]lease login as the user "?([\w.-]+)"?`)
 
-// sentTo returns the user that a host's output suggests instead of root, or "".
-func sentTo(said []byte) string {
-	if m := sendsAway.FindSubmatch(said[:min(len(said), maxNoise)]); m != nil {
+// suggestedUser returns the user that a host's output suggests instead of root, or "".
+func suggestedUser(output []byte) string {
+	if m := loginAsPattern.FindSubmatch(output[:min(len(output), maxNoise)]); m != nil {
 		return string(m[1])
 	}
 	return ""
@@ -80,7 +80,7 @@ func (c *conn) takesCommands(ctx context.Context) error {
 		if strings.HasSuffix(lines.Text(), marker) {
 			return nil
 		}
-		if user := sentTo(lines.Bytes()); user != "" {
+		if user := suggestedUser(lines.Bytes()); user != "" {
 			return c.cfg.notRoot(user)
 		}
 		last = cmp.Or(lines.Text(), last)

@@ -13,12 +13,12 @@ import (
 // countSSH makes ssh record its runs, and returns a function that counts them.
 func countSSH(t *testing.T) func() int {
 	t.Helper()
-	program, err := exec.LookPath("ssh")
+	binary, err := exec.LookPath("ssh")
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	testenv.WriteFile(t, dir+"/ssh", "#!/bin/sh\necho >>"+dir+"/runs\nexec "+program+` "$@"`, 0o700)
+	testenv.WriteFile(t, dir+"/ssh", "#!/bin/sh\necho >>"+dir+"/runs\nexec "+binary+` "$@"`, 0o700)
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	return func() int {
 		runs, _ := os.ReadFile(dir + "/runs") // the first run creates it

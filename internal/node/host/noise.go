@@ -37,13 +37,13 @@ func Noise(h Host) (ShellNoise, bool) {
 // maxNoise is how many bytes of the login shell's output are retained.
 const maxNoise = 200
 
-// noted retains the first output of a host's login shell.
-type noted struct {
+// noiseLog retains the first output of a host's login shell.
+type noiseLog struct {
 	mu   sync.Mutex
 	text string
 }
 
-func (n *noted) add(noise []byte) {
+func (n *noiseLog) add(noise []byte) {
 	noise = bytes.TrimSpace(noise)
 	if len(noise) == 0 {
 		return
@@ -55,17 +55,17 @@ func (n *noted) add(noise []byte) {
 	}
 }
 
-// endless returns the error for a command that never started because the login shell kept printing.
-func endless(host, what string) error {
+// loginOutputError returns the error for a command that never started because the login shell kept printing.
+func loginOutputError(host, what string) error {
 	return Errorf(host, "%s: its shell printed more than %d KiB before the command started, so it was stopped: "+quiet, what, maxWaiting>>10)
 }
 
-func (h *sshHost) hear(noise []byte) { h.heard.add(noise) }
+func (h *sshHost) recordNoise(noise []byte) { h.loginNoise.add(noise) }
 
 func (h *sshHost) noise() (ShellNoise, bool) {
-	h.heard.mu.Lock()
-	defer h.heard.mu.Unlock()
-	return ShellNoise{h.cfg.Name, h.heard.text}, h.heard.text != ""
+	h.loginNoise.mu.Lock()
+	defer h.loginNoise.mu.Unlock()
+	return ShellNoise{h.cfg.Name, h.loginNoise.text}, h.loginNoise.text != ""
 }
 
 // begin is a script that sets the environment, prints a marker on stdout and stderr, and execs the command. Output before the marker is

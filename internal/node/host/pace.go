@@ -10,9 +10,9 @@ import (
 // time. Linux retransmits a SYN after 1 s and 3 s (RFC 6298, section 2; tcp(7), tcp_syn_retries). dialTimeout allows three SYNs.
 // quietAfter allows two, which is enough for a round trip of 0.6 s (a satellite link) with the first SYN lost.
 const (
-	dialTimeout = 5 * time.Second
-	quietAfter  = 2 * time.Second
-	quickAnswer = 200 * time.Millisecond
+	dialTimeout   = 5 * time.Second
+	quietAfter    = 2 * time.Second
+	quickResponse = 200 * time.Millisecond
 )
 
 // Timeouts for logins. The kernel accepts connections even if the host's processes hang. A server that sends nothing during login gets
@@ -44,9 +44,9 @@ func (p *Pace) loggedIn(d time.Duration) {
 	}
 }
 
-// attentive returns a context that is canceled if the server sends nothing for too long during login, compared with other hosts. heard
-// returns when it last sent data.
-func (p *Pace) attentive(ctx context.Context, heard func() time.Time) (context.Context, context.CancelFunc) {
+// withIdleTimeout returns a context that is canceled if the server sends nothing for too long during login, compared with other hosts.
+// lastRead returns when it last sent data.
+func (p *Pace) withIdleTimeout(ctx context.Context, lastRead func() time.Time) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	if p == nil {
 		return ctx, cancel
@@ -60,7 +60,7 @@ func (p *Pace) attentive(ctx context.Context, heard func() time.Time) (context.C
 				return
 			case <-tick.C:
 			}
-			if d := time.Duration(p.slowest.Load()); d > 0 && time.Since(heard()) > max(minSilence, silenceFactor*d) {
+			if d := time.Duration(p.slowest.Load()); d > 0 && time.Since(lastRead()) > max(minSilence, silenceFactor*d) {
 				cancel()
 				return
 			}
@@ -89,7 +89,7 @@ func (p *Pace) limit(ctx context.Context, limit time.Duration) (context.Context,
 		return ctx, cancel
 	}
 	timer := time.AfterFunc(quietAfter, func() {
-		if q := p.quickest.Load(); q != 0 && q < int64(quickAnswer) {
+		if q := p.quickest.Load(); q != 0 && q < int64(quickResponse) {
 			cancel()
 		}
 	})

@@ -68,7 +68,7 @@ func TestPaceOfLogins(t *testing.T) {
 			begun := time.Now()
 			whole, end := context.WithTimeout(context.Background(), time.Minute)
 			defer end()
-			ctx, cancel := p.attentive(whole, func() time.Time {
+			ctx, cancel := p.withIdleTimeout(whole, func() time.Time {
 				if time.Since(begun) < at.speaks {
 					return time.Now()
 				}

@@ -12,8 +12,8 @@ import (
 // byCommand returns a connection over the stdin and stdout of a local command, as ssh does for ProxyCommand and ProxyJump.
 func byCommand(c Config, name string, args ...string) (net.Conn, error) {
 	cmd := exec.Command(name, args...)
-	p := &piped{cmd: cmd, said: &buffer{most: maxStderr}, ended: make(chan struct{})}
-	cmd.Stderr, cmd.WaitDelay = p.said, time.Second
+	p := &piped{cmd: cmd, output: &buffer{maxBytes: maxStderr}, ended: make(chan struct{})}
+	cmd.Stderr, cmd.WaitDelay = p.output, time.Second
 	var err error
 	if p.WriteCloser, err = cmd.StdinPipe(); err != nil {
 		return nil, c.unreachable("%w", err)
@@ -25,8 +25,8 @@ func byCommand(c Config, name string, args ...string) (net.Conn, error) {
 	}
 	go func() {
 		err := cmd.Wait()
-		if said := lastLine(string(p.said.Bytes())); said != "" {
-			err = fmt.Errorf("%s", said)
+		if output := lastLine(string(p.output.Bytes())); output != "" {
+			err = fmt.Errorf("%s", output)
 		}
 		if err == nil {
 			err = io.EOF
@@ -42,7 +42,7 @@ type piped struct {
 	io.WriteCloser // its stdin
 	out            *io.PipeReader
 	cmd            *exec.Cmd
-	said           *buffer
+	output         *buffer
 	ended          chan struct{}
 	once           sync.Once
 }

@@ -18,7 +18,7 @@ func TestKeptFilesArePruned(t *testing.T) {
 	s := startSSHD(t)
 	h := s.connect(t)
 	dir := t.TempDir()
-	root := h.cfg.test.root + folders.Kept
+	root := h.cfg.test.root + ownPaths.Kept
 	day := func(ago, n int) string {
 		return fmt.Sprintf("%s-%d", time.Now().UTC().AddDate(0, 0, -ago).Format("20060102T150405Z"), n)
 	}

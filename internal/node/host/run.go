@@ -38,11 +38,11 @@ func (h *sshHost) run(ctx context.Context, c Cmd) (Result, error) {
 
 // ReadFile returns a file's bytes.
 func (h *sshHost) ReadFile(ctx context.Context, path string) ([]byte, error) {
-	answer, err := h.script(ctx, "read "+path, "frame content; cat -- "+quote(path)+" || exit; frame_end\n", nil, nil)
+	reply, err := h.script(ctx, "read "+path, "frame content; cat -- "+quote(path)+" || exit; frame_end\n", nil, nil)
 	var exit *ExitError
 	switch {
 	case err == nil:
-		content, _ := answer.Part("content")
+		content, _ := reply.Part("content")
 		return content, nil
 	case !errors.As(err, &exit):
 		return nil, err

@@ -21,17 +21,17 @@ func New(c Config) Host {
 // sshHost is a Host over at most one SSH connection at a time. A broken
 // connection is replaced at the next call.
 type sshHost struct {
-	cfg    Config
-	given  Config          // as passed to New
-	full   *Config         // with the user's SSH configuration, once that was read; guarded like cur
-	life   context.Context // canceled by Close
-	end    context.CancelFunc
-	lock   chan struct{} // a mutex for cur; a channel, so that waiting can be canceled
-	cur    *conn
-	failed failure       // the last failed connection attempt; guarded like cur
-	writes chan struct{} // serializes WriteFiles
-	heard  noted
-	sudo   stopwatch // times the last trySudo
+	cfg        Config
+	given      Config          // as passed to New
+	full       *Config         // with the user's SSH configuration, once that was read; guarded like cur
+	life       context.Context // canceled by Close
+	end        context.CancelFunc
+	lock       chan struct{} // a mutex for cur; a channel, so that waiting can be canceled
+	cur        *conn
+	failed     failure       // the last failed connection attempt; guarded like cur
+	writes     chan struct{} // serializes WriteFiles
+	loginNoise noiseLog
+	sudo       stopwatch // times the last trySudo
 }
 
 // Name returns the host's name in the cluster file.
@@ -189,15 +189,15 @@ func (c *conn) trySudo(ctx context.Context) error {
 	defer s.Close()
 	// Send only the password. If it is wrong, sudo then reads EOF.
 	s.Stdin = io.Reader(strings.NewReader(strings.SplitAfter(first, "\n")[0]))
-	out := &buffer{most: maxStderr, full: make(chan struct{})}
+	out := &buffer{maxBytes: maxStderr, full: make(chan struct{})}
 	s.Stdout, s.Stderr = out, out
-	heard, stop := until(ctx, out.full)
+	waiting, stop := until(ctx, out.full)
 	defer stop()
-	_, err = await(heard, func() (struct{}, error) { return struct{}{}, s.Run(command) }, func(struct{}) {})
+	_, err = await(waiting, func() (struct{}, error) { return struct{}{}, s.Run(command) }, func(struct{}) {})
 	var exit *ssh.ExitError
 	switch {
 	case out.isFull():
-		return endless(c.cfg.Name, "sudo")
+		return loginOutputError(c.cfg.Name, "sudo")
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:

@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// asked holds the settings for a host from the user's SSH configuration. The cluster file takes precedence over all of them.
-type asked struct {
+// sshSettings holds the settings for a host from the user's SSH configuration. The cluster file takes precedence over all of them.
+type sshSettings struct {
 	user      string   // User; tried only if root is refused
 	keys      []string // IdentityFile
 	certs     []string // CertificateFile
@@ -28,17 +28,17 @@ type asked struct {
 	command   string   // ProxyCommand
 	jump      string   // ProxyJump
 	acceptNew bool     // StrictHostKeyChecking accept-new
-	said      []string // the settings to mention in errors, in ssh_config syntax
+	shown     []string // the settings to mention in errors, in ssh_config syntax
 }
 
 // proxied reports whether the connection goes through a command on this machine.
-func (a asked) proxied() bool { return a.command != "" || a.jump != "" }
+func (a sshSettings) proxied() bool { return a.command != "" || a.jump != "" }
 
 // sshSlots limits how many `ssh -G` run at once, so that hundreds of hosts do not use up each other's time limit or open files.
 var sshSlots = make(chan struct{}, 32)
 
-// maxAsk is the time limit of `ssh -G`, which may run commands (Match exec).
-const maxAsk = 5 * time.Second
+// sshConfigTimeout is the time limit of `ssh -G`, which may run commands (Match exec).
+const sshConfigTimeout = 5 * time.Second
 
 // fallback is read after the user's configuration. It replaces ssh's defaults, especially the local user's name, with values that can be
 // distinguished from explicit settings.
@@ -53,7 +53,7 @@ UserKnownHostsFile none
 // configured fills in the unset fields of c from `ssh -G`. It looks the host up by its name in the cluster file if that is an alias for
 // its address, and otherwise by its address. If ssh is not installed, it returns c unchanged.
 func configured(ctx context.Context, c Config) Config {
-	program, err := exec.LookPath("ssh")
+	binary, err := exec.LookPath("ssh")
 	if err != nil {
 		return c
 	}
@@ -67,10 +67,10 @@ func configured(ctx context.Context, c Config) Config {
 	}
 	for _, name := range names {
 		set, err := c.Lookups.settings(name, func(options ...string) (settings, string, error) {
-			return askSSH(ctx, program, own, name, options...)
+			return querySSHConfig(ctx, binary, own, name, options...)
 		})
 		if err != nil {
-			c.own.said = []string{"it cannot be read: " + err.Error()}
+			c.own.shown = []string{"it cannot be read: " + err.Error()}
 			return c
 		}
 		if name == c.Address || slices.Equal(set["hostname"], []string{c.Address}) {
@@ -83,22 +83,22 @@ func configured(ctx context.Context, c Config) Config {
 // settings are the output of `ssh -G`, by keyword in lower case.
 type settings map[string][]string
 
-// askSSH returns the settings that ssh would use for a host, and what it logged.
-func askSSH(ctx context.Context, program, own, name string, options ...string) (settings, string, error) {
-	sshSlots <- struct{}{} // held for at most maxAsk, and only briefly once ctx is done
+// querySSHConfig returns the settings that ssh would use for a host, and what it logged.
+func querySSHConfig(ctx context.Context, binary, own, name string, options ...string) (settings, string, error) {
+	sshSlots <- struct{}{} // held for at most sshConfigTimeout, and only briefly once ctx is done
 	defer func() { <-sshSlots }()
-	ctx, cancel := context.WithTimeout(ctx, maxAsk)
+	ctx, cancel := context.WithTimeout(ctx, sshConfigTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, program, append(options, "-T", "-F", stdinConfig, "-G", "--", name)...)
+	cmd := exec.CommandContext(ctx, binary, append(options, "-T", "-F", stdinConfig, "-G", "--", name)...)
 	cmd.Stdin = strings.NewReader("Include " + strconv.Quote(own) + "\n" + fallback)
-	said := &buffer{most: maxStderr}
-	cmd.Stderr, cmd.WaitDelay = said, time.Second
+	output := &buffer{maxBytes: maxStderr}
+	cmd.Stderr, cmd.WaitDelay = output, time.Second
 	out, err := cmd.Output()
 	switch {
 	case ctx.Err() != nil:
-		return nil, "", fmt.Errorf("ssh -G %s did not finish within %v", name, maxAsk)
+		return nil, "", fmt.Errorf("ssh -G %s did not finish within %v", name, sshConfigTimeout)
 	case err != nil:
-		first, _, _ := strings.Cut(string(said.Bytes()), "\n")
+		first, _, _ := strings.Cut(string(output.Bytes()), "\n")
 		return nil, "", errors.New(cmp.Or(lastLine(first), err.Error()))
 	}
 	set := settings{}
@@ -108,7 +108,7 @@ func askSSH(ctx context.Context, program, own, name string, options ...string) (
 			set[key] = append(set[key], value)
 		}
 	}
-	return set, string(said.Bytes()), nil
+	return set, string(output.Bytes()), nil
 }
 
 // ownConfig is the path of the user's SSH configuration.
@@ -122,7 +122,7 @@ func (c Config) with(set settings) Config {
 	one := func(key string) string { return strings.Join(set[key], " ") }
 	note := func(key, value string) string {
 		if value != "" {
-			c.own.said = append(c.own.said, key+" "+value)
+			c.own.shown = append(c.own.shown, key+" "+value)
 		}
 		return value
 	}
@@ -200,10 +200,10 @@ func (c Config) shown() string {
 // hint adds to an error the settings that came from the SSH configuration rather than the cluster file.
 func (c Config) hint(err error) error {
 	e, is := err.(*Error)
-	if !is || len(c.own.said) == 0 {
+	if !is || len(c.own.shown) == 0 {
 		return err
 	}
 	with := *e
-	with.Err = fmt.Errorf("%w (from your SSH configuration: %s)", e.Err, strings.Join(c.own.said, ", "))
+	with.Err = fmt.Errorf("%w (from your SSH configuration: %s)", e.Err, strings.Join(c.own.shown, ", "))
 	return &with
 }

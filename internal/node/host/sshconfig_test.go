@@ -83,7 +83,7 @@ func TestAsSSHDoes(t *testing.T) {
 	t.Run("without ssh", func(t *testing.T) {
 		home(t, "Host web\n"+at+keys)
 		t.Setenv("PATH", t.TempDir())
-		if c := configured(t.Context(), Config{Address: "web"}); c.Address != "web" || c.Port != 0 || c.own.said != nil {
+		if c := configured(t.Context(), Config{Address: "web"}); c.Address != "web" || c.Port != 0 || c.own.shown != nil {
 			t.Errorf("%+v", c)
 		}
 	})

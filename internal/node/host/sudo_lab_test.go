@@ -71,7 +71,7 @@ func tryAsRoot(t *testing.T, h *sshHost) {
 		t.Fatal(err)
 	}
 	if kept, err := h.WriteFile(ctx, File{Path: dir + "/b", Content: []byte("b"), Mode: 0o600}); err != nil ||
-		!strings.HasPrefix(kept, folders.Kept+"/2") {
+		!strings.HasPrefix(kept, ownPaths.Kept+"/2") {
 		t.Errorf("kept %q, %v", kept, err)
 	}
 	if b, err := h.ReadFile(ctx, dir+"/b"); err != nil || string(b) != "b" {

@@ -37,31 +37,31 @@ func (h *sshHost) runUnit(ctx context.Context, c Cmd) (Result, error) {
 	if c.Stdin != nil {
 		input, given = io.MultiReader(input, c.Stdin), "yes"
 	}
-	text := "set -- " + quoteAll([]string{unit, h.cfg.test.root + folders.Run, strconv.Itoa(limit), strconv.Itoa(len(command)), given}) +
+	text := "set -- " + quoteAll([]string{unit, h.cfg.test.root + ownPaths.Run, strconv.Itoa(limit), strconv.Itoa(len(command)), given}) +
 		"\n" + Safe + unitScript
-	live := newTalk()
+	live := newLiveOutput()
 	// After the deadline, this session is left to end by itself, because the unit that it waits for is stopped below.
-	answer, err := h.script(ctx, what, text, input, live)
+	reply, err := h.script(ctx, what, text, input, live)
 	var exit *ExitError
 	switch {
 	case err == nil:
-		return h.unitResult(c, answer)
+		return h.unitResult(c, reply)
 	case errors.As(err, &exit):
 		return Result{}, Errorf(h.cfg.Name, "start unit %s: %w: does the host run systemd?", unit, exit)
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return Result{}, h.unitTimedOut(ctx, c, unit, live, began)
-	case errors.Is(err, ErrUnreachable) && live.said("state", "started"):
+	case errors.Is(err, ErrUnreachable) && live.hasLine("state", "started"):
 		return Result{}, fmt.Errorf("%w; unit %s is still running there, and the next run waits for it", err, unit)
-	case ctx.Err() != nil && live.said("state", "started"):
+	case ctx.Err() != nil && live.hasLine("state", "started"):
 		return Result{}, fmt.Errorf("%w; unit %s is still running there: wait for it, or systemctl stop %s", err, unit, unit)
 	}
 	return Result{}, err
 }
 
 // unitTimedOut stops the unit, unless it belongs to an earlier run, and returns the timeout error.
-func (h *sshHost) unitTimedOut(ctx context.Context, c Cmd, unit string, live *talk, began time.Time) error {
+func (h *sshHost) unitTimedOut(ctx context.Context, c Cmd, unit string, live *liveOutput, began time.Time) error {
 	err := cutShort(ctx, h.cfg.Name, c.label(), began)
-	if !live.said("state", "started") && live.said("state", "wait") {
+	if !live.hasLine("state", "started") && live.hasLine("state", "wait") {
 		return fmt.Errorf("%w: an earlier run is still in progress as unit %s: see systemctl status %s, or stop it", err, unit, unit)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)

@@ -44,14 +44,14 @@ func (h *sshHost) Upload(ctx context.Context, from Blob, path string) (int64, er
 	if err != nil {
 		return 0, err
 	}
-	answer := strings.Fields(there.Text("there"))
-	if len(answer) == 1 && answer[0] == "done" {
+	reply := strings.Fields(there.Text("there"))
+	if len(reply) == 1 && reply[0] == "done" {
 		return 0, nil
 	}
-	if len(answer) == 0 {
+	if len(reply) == 0 {
 		return fail(errors.New("the host did not report the file's state"))
 	}
-	start, err := resumeAt(f, from.Size, answer[1:])
+	start, err := resumeAt(f, from.Size, reply[1:])
 	if err != nil {
 		return fail(err)
 	}
@@ -59,11 +59,11 @@ func (h *sshHost) Upload(ctx context.Context, from Blob, path string) (int64, er
 	if start > 0 {
 		fresh = "no"
 	}
-	packed := pack(&watched{f, start, func(done int64) { Progressed(ctx); ReportProgress(ctx, done, from.Size) }}, answer[0])
+	packed := pack(&watched{f, start, func(done int64) { Progressed(ctx); ReportProgress(ctx, done, from.Size) }}, reply[0])
 	defer packed.Close()
 	sent := &counter{Reader: packed}
 	_, err = h.script(ctx, what, Safe+uploadScript+fmt.Sprintf("frame taken; receive %s %s %s %s %s %s; frame_end\n",
-		quote(path), fresh, quote(from.SHA256), mode, owner, answer[0]), sent, &talk{frames: NewFrames(), stream: true})
+		quote(path), fresh, quote(from.SHA256), mode, owner, reply[0]), sent, &liveOutput{frames: NewFrames(), stream: true})
 	var exit *ExitError
 	switch {
 	case errors.As(err, &exit) && strings.Contains(exit.Stderr, "wrong digest"):

@@ -52,14 +52,14 @@ func (h *sshHost) WriteFiles(ctx context.Context, files []File) ([]string, error
 		return nil, Errorf(h.cfg.Name, "%s: %w", what, ctx.Err())
 	}
 	contents := lists.Map(files, func(f File) io.Reader { return bytes.NewReader(f.Content) })
-	answer, err := h.script(ctx, what, writeCalls(files, h.cfg.test.root), io.MultiReader(contents...), nil)
+	reply, err := h.script(ctx, what, writeCalls(files, h.cfg.test.root), io.MultiReader(contents...), nil)
 	if exit, is := errors.AsType[*ExitError](err); is {
 		return nil, fmt.Errorf("%w%s", exit, hint(exit.Stderr))
 	}
 	if err != nil {
 		return nil, err
 	}
-	part, _ := answer.Part("kept")
+	part, _ := reply.Part("kept")
 	kept := strings.Split(strings.TrimSuffix(string(part), "\n"), "\n")
 	if len(kept) != len(files) {
 		return nil, Errorf(h.cfg.Name, "%s: the host reported %d files, not %d", what, len(kept), len(files))
@@ -81,7 +81,7 @@ func writeCalls(files []File, root string) string {
 	b.WriteString(Safe + writeScript)
 	paths := lists.Map(files, func(f File) string { return f.Path })
 	all := quoteAll(paths)
-	fmt.Fprintf(&b, "all() { \"$@\" %s; }\ntrap finish EXIT\nlock %s\nall read_existing\n", all, quote(root+folders.Run))
+	fmt.Fprintf(&b, "all() { \"$@\" %s; }\ntrap finish EXIT\nlock %s\nall read_existing\n", all, quote(root+ownPaths.Run))
 	var sent strings.Builder
 	for _, f := range files {
 		parents := "022"
@@ -97,14 +97,14 @@ func writeCalls(files []File, root string) string {
 		if f.NoBackup {
 			b.WriteString("echo\n")
 		} else {
-			fmt.Fprintf(&b, "back_up %s %s\n", quote(root+folders.Kept), quote(f.Path))
+			fmt.Fprintf(&b, "back_up %s %s\n", quote(root+ownPaths.Kept), quote(f.Path))
 		}
 	}
 	b.WriteString("all flush\n")
 	for _, f := range files {
 		fmt.Fprintf(&b, "place %04o %s %s\n", f.Perm(), quote(f.owner()), quote(f.Path))
 	}
-	fmt.Fprintf(&b, "all sync_dirs\n%sprune_kept %s %d %d >&2 || true\nframe_end\n", pruneScript, quote(root+folders.Kept),
+	fmt.Fprintf(&b, "all sync_dirs\n%sprune_kept %s %d %d >&2 || true\nframe_end\n", pruneScript, quote(root+ownPaths.Kept),
 		keptDays, keptCopies)
 	return b.String()
 }

@@ -62,7 +62,7 @@ func TestWriteFiles(t *testing.T) {
 	if st, _ := os.Stat(at("same")); !st.ModTime().Equal(past) {
 		t.Errorf("same content was written again: %v", st.ModTime())
 	}
-	keptDir := s.dir + "/root" + folders.Kept
+	keptDir := s.dir + "/root" + ownPaths.Kept
 	if len(kept) != 5 || kept[0]+kept[1]+kept[3]+kept[4] != "" ||
 		!strings.HasPrefix(kept[2], keptDir+"/20") || !strings.HasSuffix(kept[2], "Z"+at("old")) {
 		t.Fatalf("kept %q", kept)
@@ -137,7 +137,7 @@ func TestWriteFilesAllOrNothing(t *testing.T) {
 		}
 	}
 	noLeftovers(t, dir)
-	if left, _ := filepath.Glob(s.dir + "/root" + folders.Kept + "/*"); len(left) > 0 {
+	if left, _ := filepath.Glob(s.dir + "/root" + ownPaths.Kept + "/*"); len(left) > 0 {
 		t.Errorf("kept for nothing: %q", left)
 	}
 }
@@ -205,7 +205,7 @@ func TestWriteFilesThroughNothing(t *testing.T) {
 	at := func(n string) string { return filepath.Join(dir, n) }
 	victim := at("victim")
 	testenv.WriteFile(t, victim, "mine", 0o640)
-	run := filepath.Join(s.dir, "root", folders.Run)
+	run := filepath.Join(s.dir, "root", ownPaths.Run)
 	if err := os.MkdirAll(run, 0o700); err != nil {
 		t.Fatal(err)
 	}

@@ -15,14 +15,14 @@ type Copy struct{ From, To string }
 // copied returns the mode and owner of the service's copies.
 func (s Service) copied() Mode { return Mode{Bits: 0o400, Owner: s.User + ":" + s.User} }
 
-// faithful returns a placeholder for the digest of an up-to-date copy, whose content only the host knows.
-func (c Copy) faithful() string { return "copy of " + c.From }
+// upToDateDigest returns a placeholder for the digest of an up-to-date copy, whose content only the host knows.
+func (c Copy) upToDateDigest() string { return "copy of " + c.From }
 
 // Seen returns the observed digest of a copy, given the host's file digests and modes. For an up-to-date copy, that is the placeholder
 // that Disk expects.
 func (s Service) Seen(c Copy, sums map[string]string, modes map[string]Mode) string {
 	if sums[c.To] != "" && sums[c.To] == sums[c.From] && modes[c.To] == s.copied() {
-		return c.faithful()
+		return c.upToDateDigest()
 	}
 	return sums[c.To]
 }

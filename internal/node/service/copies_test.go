@@ -87,7 +87,7 @@ func TestSeenCopy(t *testing.T) {
 	s := Service{Name: "etcd", Unit: "[Service]\n", User: "etcd", Copies: []Copy{{From: "/root/key", To: "/own/key"}}}
 	c, good := s.Copies[0], Mode{Bits: 0o400, Owner: "etcd:etcd"}
 	same := map[string]string{"/root/key": "a", "/own/key": "a"}
-	if got := s.Seen(c, same, map[string]Mode{"/own/key": good}); got != c.faithful() {
+	if got := s.Seen(c, same, map[string]Mode{"/own/key": good}); got != c.upToDateDigest() {
 		t.Errorf("a true copy is %q", got)
 	}
 	for name, got := range map[string]string{
@@ -97,7 +97,7 @@ func TestSeenCopy(t *testing.T) {
 		"missing":         s.Seen(c, map[string]string{"/root/key": "a"}, nil),
 		"both missing":    s.Seen(c, nil, nil),
 	} {
-		if got == c.faithful() {
+		if got == c.upToDateDigest() {
 			t.Errorf("%s counts as a true copy", name)
 		}
 	}

@@ -28,7 +28,7 @@ func (m Made) Edit(name, text string) (string, bool) {
 	}
 	for _, flag := range slices.Sorted(maps.Keys(m.Flags)) {
 		value := m.Flags[flag]
-		if has, there := is.flags[flag]; there && has == value {
+		if has, exists := is.flags[flag]; exists && has == value {
 			continue
 		}
 		if pod, err = pod.Set(flag, Each(value)...); err != nil {

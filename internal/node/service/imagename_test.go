@@ -20,8 +20,9 @@ func TestNormalImage(t *testing.T) {
 
 func TestRunningVersionOfAnImageWithoutRegistry(t *testing.T) {
 	const manifest = "spec: {containers: [{name: kube-apiserver, image: 'kubesphere/kube-apiserver:v1.34.3'}]}"
-	version, told := versionOf(manifest, "kube-apiserver", `"io.kubernetes.cri.image-name":"docker.io/kubesphere/kube-apiserver:v1.33.4"`)
-	if version != "v1.33.4" || !told {
-		t.Errorf("%s, reported by the runtime: %v", version, told)
+	version, fromRuntime := versionOf(manifest, "kube-apiserver",
+		`"io.kubernetes.cri.image-name":"docker.io/kubesphere/kube-apiserver:v1.33.4"`)
+	if version != "v1.33.4" || !fromRuntime {
+		t.Errorf("%s, reported by the runtime: %v", version, fromRuntime)
 	}
 }

@@ -17,7 +17,7 @@ var (
 	//go:embed staticpod.sh
 	staticPodProbe string
 	//go:embed ask.sh
-	askProbe string
+	requestFunctions string
 )
 
 // OverridesScript prints the files that may override the definitions of services. It follows ProbeScript.
@@ -100,15 +100,15 @@ func (s State) Crash() string {
 	return "is crash-looping"
 }
 
-// A process counts as up once it has run for proven, or for restored if it was restarted automatically.
+// A process counts as up once it has run for minUptime, or for minUptimeAfterRestart if it was restarted automatically.
 const (
-	proven   = time.Second
-	restored = 10 * time.Second
+	minUptime             = time.Second
+	minUptimeAfterRestart = 10 * time.Second
 )
 
 // young reports whether a process started so recently that it may still crash during startup.
 func young(since time.Duration, restarts int) bool {
-	return since < proven || restarts > 0 && since < restored
+	return since < minUptime || restarts > 0 && since < minUptimeAfterRestart
 }
 
 // ProbeScript returns the part of the probe that inspects services. It needs host.Frames.Shell, the layout's variables and those from
@@ -118,19 +118,19 @@ func young(since time.Duration, restarts int) bool {
 // (see Watch.Requests) and `unit_file UNIT`, and $cmdlines, the list of the services' command line files in /proc.
 func ProbeScript(watched []Watch, more string) string {
 	var names []string
-	var asks, stamps strings.Builder
+	var requests, stamps strings.Builder
 	for _, w := range watched {
 		names = append(names, w.Name)
 		for i, a := range w.Requests {
-			fmt.Fprintf(&asks, "! is_up %[1]s || request %[1]s.%[2]d %[3]d \"%[4]s\" %[5]s %[6]s\n", w.Name, i+1, a.Seconds, a.URL,
+			fmt.Fprintf(&requests, "! is_up %[1]s || request %[1]s.%[2]d %[3]d \"%[4]s\" %[5]s %[6]s\n", w.Name, i+1, a.Seconds, a.URL,
 				a.Client.Cert, a.Client.Key)
 		}
 		if w.Stamp != "" {
 			fmt.Fprintf(&stamps, "frame \"stamp %[1]s\"; is_up %[1]s && %[2]s\n", w.Name, w.Stamp)
 		}
 	}
-	return "SERVICES='" + strings.Join(names, " ") + "'\n" + Workloads + systemdProbe + staticPodProbe + foundProbe + readStamps +
-		askProbe + asks.String() + more + "\nsend_requests\n" + stamps.String()
+	return "SERVICES='" + strings.Join(names, " ") + "'\n" + Workloads + systemdProbe + staticPodProbe + adoptedProbe + readStamps +
+		requestFunctions + requests.String() + more + "\nsend_requests\n" + stamps.String()
 }
 
 // ProbeVars returns the probe's variables that depend on a host's desired services: which are static pods, which are adopted, and which
@@ -169,9 +169,9 @@ func (e QueryError) Error() string { return "systemd does not respond: " + e.Sai
 
 // QueryFailure returns a QueryError if the output of ProbeScript shows that systemd did not respond, and otherwise nil.
 func QueryFailure(frames map[string]string) error {
-	if said := strings.TrimSpace(frames["unasked"]); said != "" {
-		said, _, _ = strings.Cut(said, "\n")
-		return QueryError{plain.Line(said)}
+	if output := strings.TrimSpace(frames["unasked"]); output != "" {
+		output, _, _ = strings.Cut(output, "\n")
+		return QueryError{plain.Line(output)}
 	}
 	return nil
 }
@@ -181,8 +181,8 @@ func Read(frames map[string]string, watched []Watch) map[string]State {
 	out := map[string]State{}
 	units, pods, times := systemdStates(frames), podStates(frames), ctimes(frames["ctimes"])
 	for _, w := range watched {
-		s := units[w.Name].state(w).withFound(frames, w.Name)
-		if p, there := pods[w.Name]; there && !s.Up {
+		s := units[w.Name].state(w).withAdopted(frames, w.Name)
+		if p, exists := pods[w.Name]; exists && !s.Up {
 			s = p
 			s.Manifest = frames["manifest "+w.Name]
 			if s.Manifest != "" {

@@ -48,12 +48,12 @@ ActiveEnterTimestampMonotonic=%SINCE%`
 		}
 	}
 	// nginx is active before it listens.
-	for said, up := range map[string]bool{"": false, "d1": true} {
+	for output, up := range map[string]bool{"": false, "d1": true} {
 		block := strings.NewReplacer("%STATE%", "active", "%SUB%", "running", "%RESTARTS%", "0", "%SINCE%", "999500000").Replace(blocks)
-		s := Read(map[string]string{"units": block, "uptime": "1000.00 3000.00", "stamp kube-scheduler": said},
+		s := Read(map[string]string{"units": block, "uptime": "1000.00 3000.00", "stamp kube-scheduler": output},
 			[]Watch{{Name: "kube-scheduler", Stamp: "ask"}})
 		if s["kube-scheduler"].Up != up {
-			t.Errorf("it tells %q of its configuration: %+v", said, s)
+			t.Errorf("it tells %q of its configuration: %+v", output, s)
 		}
 	}
 	etcd := unitState{active: "activating", sub: "start", restarts: 1, since: time.Second}
@@ -156,7 +156,7 @@ func TestAsksWithoutProxy(t *testing.T) {
 	ca := filepath.Join(t.TempDir(), "ca.crt")
 	testenv.WriteFile(t, ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600)
 	at := server.Listener.Addr().String()
-	text := askProbe + "\nrequest r 10 https://" + at + "/readyz\nrequest_named name 10 " + ca + " " + at +
+	text := requestFunctions + "\nrequest r 10 https://" + at + "/readyz\nrequest_named name 10 " + ca + " " + at +
 		" https://example.com/\nsend_requests\n" +
 		`echo "$(response r) $(response name)"`
 	for _, env := range [][]string{nil, {"https_proxy=" + proxy}, {"https_proxy=" + proxy, "no_proxy=192.0.2.11"}, {"ALL_PROXY=" + proxy}} {
@@ -171,8 +171,8 @@ func TestAsksWithoutProxy(t *testing.T) {
 func TestOneEndIsNoLoop(t *testing.T) {
 	for restarts, loops := range []bool{false, false, true} {
 		s := unitState{load: "loaded", active: "activating", sub: "auto-restart", restarts: restarts}.state(Watch{})
-		if said := s.Crash(); !s.CrashLooping || strings.Contains(said, "loop") != loops {
-			t.Errorf("after %d restarts it %s: %+v", restarts, said, s)
+		if output := s.Crash(); !s.CrashLooping || strings.Contains(output, "loop") != loops {
+			t.Errorf("after %d restarts it %s: %+v", restarts, output, s)
 		}
 	}
 }

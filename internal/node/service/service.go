@@ -114,7 +114,7 @@ func (written) disk(s Service) string {
 		sums[f.Path] = host.Sum(f.Content)
 	}
 	for _, c := range s.Copies {
-		sums[c.To] = c.faithful()
+		sums[c.To] = c.upToDateDigest()
 	}
 	if s.Made != nil {
 		return s.digestOf(s.Made.wanted()) + "-" + DiskDigest(sums)

@@ -76,7 +76,7 @@ func (k StaticPods) Apply(s Service, c Change) string {
 	}
 	find := "p=\n" // a new process reads the current files
 	if c == Restart {
-		find = k.free(s.Name) + fmt.Sprintf("p=$(own_containers %s %s 2>/dev/null | head -n 1)\n", s.Name, k.Crictl)
+		find = k.unblockKubelet(s.Name) + fmt.Sprintf("p=$(own_containers %s %s 2>/dev/null | head -n 1)\n", s.Name, k.Crictl)
 	}
 	return k.workloads() + changedSince + find + k.vars(s.Name) + restartPod
 }
@@ -100,8 +100,8 @@ func (k StaticPods) signal(name string) string {
 	return k.workloads() + k.vars(name) + signalPod
 }
 
-// free breaks a deadlock: the kubelet needs the API to replace etcd's pod, and the API needs etcd. See freekubelet.sh.
-func (k StaticPods) free(name string) string {
+// unblockKubelet breaks a deadlock: the kubelet needs the API to replace etcd's pod, and the API needs etcd. See freekubelet.sh.
+func (k StaticPods) unblockKubelet(name string) string {
 	if name != k.Etcd {
 		return ""
 	}

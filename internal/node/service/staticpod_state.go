@@ -42,7 +42,7 @@ func podStates(frames map[string]string) map[string]State {
 		}
 		s.Young = young(s.Since, s.Restarts)
 		s.Up = !s.Young
-		s.CrashLooping = s.Restarts > 0 && s.Since < restored
+		s.CrashLooping = s.Restarts > 0 && s.Since < minUptimeAfterRestart
 		out[w[0]] = s
 	}
 	return out

@@ -101,25 +101,25 @@ func TestPodStates(t *testing.T) {
 // until there is a new etcd.
 func TestFreeKubelet(t *testing.T) {
 	dir := t.TempDir()
-	said := dir + "/said"
+	output := dir + "/said"
 	for name, text := range map[string]string{
 		"systemd-run": `while [ "$1" != sh ]; do shift; done; exec "$@"`,
-		"sleep":       `echo "sleep $1" >>` + said,
-		"pidof":       `[ ! -e ` + said + ` ] || [ "$(grep -c stop ` + said + `)" = 2 ] && echo 4000000`,
-		"crictl":      `case $* in *" ps "*) echo pod1 ;; *" inspect "*) ;; *) echo "$*" >>` + said + ` ;; esac`,
+		"sleep":       `echo "sleep $1" >>` + output,
+		"pidof":       `[ ! -e ` + output + ` ] || [ "$(grep -c stop ` + output + `)" = 2 ] && echo 4000000`,
+		"crictl":      `case $* in *" ps "*) echo pod1 ;; *" inspect "*) ;; *) echo "$*" >>` + output + ` ;; esac`,
 	} {
 		testenv.WriteFile(t, dir+"/"+name, "#!/bin/sh\n"+text+"\n", 0o755)
 	}
 	k := StaticPods{Manifests: dir, Crictl: "crictl -r x", Kubelet: "kubelet", Etcd: "etcd", API: "kube-apiserver"}
-	cmd := exec.Command("sh", "-euc", k.workloads()+k.free("etcd"))
+	cmd := exec.Command("sh", "-euc", k.workloads()+k.unblockKubelet("etcd"))
 	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
 	testenv.Run(t, cmd)
-	text, _ := os.ReadFile(said)
+	text, _ := os.ReadFile(output)
 	stop := "-r x stop -t 1 pod1\n"
 	if want := "sleep 8\n" + stop + "sleep 3\n" + stop + "sleep 3\n"; string(text) != want {
 		t.Errorf("it did\n%swant\n%s", text, want)
 	}
-	if k.free("kube-scheduler") != "" {
+	if k.unblockKubelet("kube-scheduler") != "" {
 		t.Error("another pod than etcd's needs no help")
 	}
 }

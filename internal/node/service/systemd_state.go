@@ -77,6 +77,6 @@ func (u unitState) state(w Watch) State {
 	}
 	s.Up = s.Up && (s.Installed || !w.Drains)
 	s.CrashLooping = s.Restarting || u.active == "failed" ||
-		u.restarts > 0 && (u.active == "activating" || u.active == "active" && u.since < restored)
+		u.restarts > 0 && (u.active == "activating" || u.active == "active" && u.since < minUptimeAfterRestart)
 	return s
 }

@@ -63,8 +63,8 @@ func Lenient(check []string, failed error) []string {
 }
 
 // CommandLine returns the value of ExecStart: the result of Words, quoted, one word per line.
-func CommandLine(program string, flags, extra map[string]string) string {
-	words := Words(program, flags, extra)
+func CommandLine(binary string, flags, extra map[string]string) string {
+	words := Words(binary, flags, extra)
 	for i := range words[1:] {
 		words[i+1] = edit.Quote(words[i+1])
 	}
@@ -72,10 +72,10 @@ func CommandLine(program string, flags, extra map[string]string) string {
 }
 
 // Words returns a command line: the binary, then the flags in sorted order. Those in extra override and extend those in flags.
-func Words(program string, flags, extra map[string]string) []string {
+func Words(binary string, flags, extra map[string]string) []string {
 	all := maps.Clone(flags)
 	maps.Copy(all, extra)
-	words := []string{program}
+	words := []string{binary}
 	for _, flag := range slices.Sorted(maps.Keys(all)) {
 		for _, value := range Each(all[flag]) {
 			words = append(words, "--"+flag+"="+value)

@@ -26,8 +26,8 @@ type Written struct {
 }
 
 // ReadWritten parses the output of unit_files for one unit. file returns the text of a file, and whether it exists.
-func ReadWritten(said string, file func(path string) (string, bool)) (w Written) {
-	for l := range strings.Lines(said) {
+func ReadWritten(output string, file func(path string) (string, bool)) (w Written) {
+	for l := range strings.Lines(output) {
 		key, value, _ := strings.Cut(strings.TrimSpace(l), "=")
 		switch key {
 		case "ActiveState":
@@ -36,8 +36,8 @@ func ReadWritten(said string, file func(path string) (string, bool)) (w Written)
 			w.Enabled = value
 		case "FragmentPath", "DropInPaths", "EnvironmentFiles":
 			for _, p := range strings.Fields(value) {
-				text, there := file(p)
-				if !path.IsAbs(p) || !there {
+				text, exists := file(p)
+				if !path.IsAbs(p) || !exists {
 					continue
 				}
 				if f := (edit.File{Path: p, Text: text}); key == "EnvironmentFiles" {
@@ -55,6 +55,6 @@ func ReadWritten(said string, file func(path string) (string, bool)) (w Written)
 var environmentFlags = map[string]string{"etcd": "ETCD_"}
 
 // Unit parses the files, as the unit of the named binary.
-func (w Written) Unit(program string) (edit.Unit, error) {
-	return edit.ReadUnitEnv(environmentFlags[program], w.Files, w.Env...)
+func (w Written) Unit(binary string) (edit.Unit, error) {
+	return edit.ReadUnitEnv(environmentFlags[binary], w.Files, w.Env...)
 }

@@ -10,14 +10,14 @@ import (
 )
 
 //go:embed foundversions.sh
-var foundProbe string
+var adoptedProbe string
 
 // PauseFlag is a flag that kubeadm used to pass to every kubelet. It has had no effect since 1.29, and prevents the kubelet of 1.35 from
 // starting.
 const PauseFlag = "pod-infra-container-image"
 
-// withFound adds the version, configuration file and arguments that the probe found for an adopted service.
-func (s State) withFound(frames map[string]string, unit string) State {
+// withAdopted adds the version, configuration file and arguments that the probe found for an adopted service.
+func (s State) withAdopted(frames map[string]string, unit string) State {
 	if version := versionForm.FindString(frames["version of "+unit]); version != "" && s.Version == "" {
 		s.Version, s.Config = version, frames["config of "+unit]
 		s.Argv = strings.FieldsFunc(frames["argv of "+unit], func(r rune) bool { return r == '\n' })
@@ -54,9 +54,9 @@ func Retagged(image, wanted string) string {
 	return name + ":" + tag
 }
 
-// versionOf returns the version of a static pod. It prefers the running image, if the runtime has reported that (told), to the image in
+// versionOf returns the version of a static pod. It prefers the running image, if the runtime has reported that, to the image in
 // the manifest.
-func versionOf(text, name, running string) (version string, told bool) {
+func versionOf(text, name, running string) (version string, fromRuntime bool) {
 	image := manifestOf(text, name).image
 	repository, _ := SplitImage(image)
 	for word := range strings.SplitSeq(running, `"`) {

@@ -40,23 +40,23 @@ type Distributor struct {
 	// Port is where hosts listen for each other.
 	Port string
 
-	mu      sync.Mutex
-	owners  []*owner
-	sending map[string]int  // the number of uploads in progress, by digest
-	apart   map[string]bool // hosts that cannot reach the others
-	changed chan struct{}   // closed when any of this has changed
+	mu       sync.Mutex
+	owners   []*owner
+	sending  map[string]int  // the number of uploads in progress, by digest
+	isolated map[string]bool // hosts that cannot reach the others
+	changed  chan struct{}   // closed when any of this has changed
 }
 
 // owner is a host that has some files.
 type owner struct {
 	Peer
-	at   map[string]string // their paths, by digest
-	busy bool
-	mute bool // a transfer from it failed, so it is not used again
+	at       map[string]string // their paths, by digest
+	busy     bool
+	unusable bool // a transfer from it failed, so it is not used again
 }
 
 func (o *owner) gives(f File, to Peer) bool {
-	return o.at[f.SHA256] != "" && !o.mute && o.Name() != to.Name()
+	return o.at[f.SHA256] != "" && !o.unusable && o.Name() != to.Name()
 }
 
 // Has records that a host has a file with this digest at a path.
@@ -152,7 +152,7 @@ func (d *Distributor) next(to Peer, left []File) (from *owner, now []File, chang
 	}
 	for _, f := range left {
 		given := slices.ContainsFunc(d.owners, func(o *owner) bool { return o.gives(f, to) })
-		if d.apart[to.Name()] || !given && d.sending[f.SHA256] == 0 && len(d.sending) < streams {
+		if d.isolated[to.Name()] || !given && d.sending[f.SHA256] == 0 && len(d.sending) < streams {
 			if d.sending == nil {
 				d.sending = map[string]int{}
 			}
@@ -213,13 +213,13 @@ func (d *Distributor) fetch(ctx context.Context, from *owner, to Peer, files []F
 	case ctx.Err() != nil, host.Unreachable(err) == to.Name():
 		return err
 	case errors.As(err, new(unreachableError)):
-		if d.apart == nil {
-			d.apart = map[string]bool{}
+		if d.isolated == nil {
+			d.isolated = map[string]bool{}
 		}
-		d.apart[to.Name()] = true
+		d.isolated[to.Name()] = true
 		n.Say("%v Files that other hosts have are uploaded from this machine instead, which takes longer", err)
 	default: // the host may be down, or its file damaged
-		from.mute = true
+		from.unusable = true
 		n.Say("%s could not fetch files from %s: %v", to.Name(), from.Name(), err)
 	}
 	return errElsewhere

@@ -56,11 +56,11 @@ func (m *machine) Upload(_ context.Context, b host.Blob, at string) (int64, erro
 
 // bed has hosts on loopback addresses, and files to deliver to them.
 type bed struct {
-	depot *Distributor
-	hosts []*machine
-	mu    sync.Mutex
-	said  []string
-	files []host.Blob
+	depot  *Distributor
+	hosts  []*machine
+	mu     sync.Mutex
+	output []string
+	files  []host.Blob
 }
 
 func newBed(t *testing.T, hosts, files int) *bed {
@@ -90,7 +90,7 @@ func (b *bed) bring(ctx context.Context, i int) error {
 	return b.depot.Deliver(ctx, b.peer(i), files, Notes{Progress: func(int64, int64) {}, Say: func(format string, args ...any) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.said = append(b.said, fmt.Sprintf(format, args...))
+		b.output = append(b.output, fmt.Sprintf(format, args...))
 	}})
 }
 
@@ -144,8 +144,8 @@ func TestEachFileIsSentOnce(t *testing.T) {
 			t.Errorf("%s still listens", b.hosts[i].Name())
 		}
 	}
-	if b.sent() != len(b.files) || len(b.said) > 0 {
-		t.Errorf("%d of %d files sent from here; said %q", b.sent(), len(b.files), b.said)
+	if b.sent() != len(b.files) || len(b.output) > 0 {
+		t.Errorf("%d of %d files sent from here; said %q", b.sent(), len(b.files), b.output)
 	}
 }
 
@@ -186,9 +186,9 @@ func TestFallsBackToUpload(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.has(t, 1)
-	if len(b.said) != 1 || !strings.Contains(b.said[0], "h2 could not fetch "+
-		"files from h1") || !strings.Contains(b.said[0], "the wrong digest") {
-		t.Errorf("of a changed file: %q", b.said)
+	if len(b.output) != 1 || !strings.Contains(b.output[0], "h2 could not fetch "+
+		"files from h1") || !strings.Contains(b.output[0], "the wrong digest") {
+		t.Errorf("of a changed file: %q", b.output)
 	}
 
 	// The peer connects to a port where nothing listens, as if a firewall rejected it.
@@ -197,8 +197,8 @@ func TestFallsBackToUpload(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.has(t, 2)
-	if len(b.said) != 2 || !strings.HasPrefix(b.said[1], "h3: it cannot reach h2 at 127.0.0.2:"+b.depot.Port) {
-		t.Errorf("behind a firewall: %q", b.said)
+	if len(b.output) != 2 || !strings.HasPrefix(b.output[1], "h3: it cannot reach h2 at 127.0.0.2:"+b.depot.Port) {
+		t.Errorf("behind a firewall: %q", b.output)
 	}
 }
 
@@ -214,16 +214,16 @@ func TestSecretIsRequired(t *testing.T) {
 		ended <- err
 	}()
 	get := func(what string) (string, error) {
-		said, err := exec.Command("curl", "-qs", "--noproxy", "*", "--retry", "5", "--retry-connrefused", "--path-as-is",
+		output, err := exec.Command("curl", "-qs", "--noproxy", "*", "--retry", "5", "--retry-connrefused", "--path-as-is",
 			"http://"+at+what).Output()
-		return string(said), err
+		return string(output), err
 	}
-	if said, err := get("/right/0"); err != nil || !strings.HasPrefix(said, "file 0") {
-		t.Errorf("with the secret: %.20q, %v", said, err)
+	if output, err := get("/right/0"); err != nil || !strings.HasPrefix(output, "file 0") {
+		t.Errorf("with the secret: %.20q, %v", output, err)
 	}
 	for _, what := range []string{"/", "/0", "/wrong/0", "//0", "/right/1", "/right/", "/right/../0", "/*/0", b.files[0].Path} {
-		if said, _ := get(what); said != "" {
-			t.Errorf("%s: %.20q", what, said)
+		if output, _ := get(what); output != "" {
+			t.Errorf("%s: %.20q", what, output)
 		}
 	}
 	in.Close()
@@ -238,7 +238,7 @@ func TestRelay(t *testing.T) {
 	f := File{b.files[0], filepath.Join(b.hosts[1].dir, "x")}
 	f.Path = ""
 	b.depot.Has(b.peer(0), f.SHA256, b.files[0].Path)
-	b.depot.apart = map[string]bool{"h2": true}
+	b.depot.isolated = map[string]bool{"h2": true}
 	if err := b.depot.Deliver(t.Context(), b.peer(1), []File{f}, Notes{}); err != nil || len(b.hosts[1].sent) != 1 {
 		t.Errorf("%v, sent %q", err, b.hosts[1].sent)
 	}

@@ -25,8 +25,8 @@ const (
 	// beat is the session's heartbeat interval. A host that gets none for silence seconds stops its listener.
 	beat    = 5 * time.Second
 	silence = "20"
-	// shut is take.sh's exit status when it cannot connect.
-	shut = 7
+	// exitCannotConnect is take.sh's exit status when it cannot connect.
+	exitCannotConnect = 7
 )
 
 // unreachableError means that one host cannot reach another.
@@ -38,7 +38,7 @@ func (a unreachableError) Unwrap() error { return a.error }
 func copyBetween(ctx context.Context, from, to Peer, port string, paths []string, files []File) error {
 	at, secret := net.JoinHostPort(from.Address, port), rand.Text()
 	out, in := io.Pipe()
-	gave := make(chan error, 1)
+	served := make(chan error, 1)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
@@ -46,9 +46,9 @@ func copyBetween(ctx context.Context, from, to Peer, port string, paths []string
 		_, err := host.Query(context.WithoutCancel(ctx), from.Host, host.Script{What: "serve files on " + at,
 			Text: "export SECRET=" + secret + "\n" + giveScript, Args: append([]string{at, silence}, paths...), Stdin: out, Stream: true})
 		out.CloseWithError(io.ErrClosedPipe)
-		gave <- err
+		served <- err
 	}()
-	took := make(chan error, 1)
+	fetched := make(chan error, 1)
 	go func() {
 		args := lists.Map(files, func(f File) string { return fmt.Sprintf("%s %o %s", f.SHA256, host.File{Mode: f.Mode}.Perm(), f.At) })
 		var size int64
@@ -57,26 +57,26 @@ func copyBetween(ctx context.Context, from, to Peer, port string, paths []string
 		}
 		_, err := host.Output(ctx, to.Host, host.Script{What: "fetch files from " + from.Name(), Bytes: size,
 			Text: host.Safe + "SECRET=" + secret + "\n" + takeScript, Args: append([]string{at}, args...)})
-		took <- err
+		fetched <- err
 	}()
 	defer func() {
 		in.Close()
 		select {
-		case <-gave:
+		case <-served:
 		case <-time.After(2 * time.Second): // it will exit by itself
 		}
 	}()
 	for {
 		select {
-		case err := <-took:
-			if exit := (*host.ExitError)(nil); errors.As(err, &exit) && exit.Code == shut {
+		case err := <-fetched:
+			if exit := (*host.ExitError)(nil); errors.As(err, &exit) && exit.Code == exitCannotConnect {
 				return unreachableError{host.Errorf(to.Name(), "it cannot reach %s at %s: is that port blocked by a firewall?", from.Name(), at)}
 			}
 			return err
-		case err := <-gave: // it exited too early
-			gave <- err
+		case err := <-served: // it exited too early
+			served <- err
 			cancel(err)
-			<-took
+			<-fetched
 			return fmt.Errorf("transfer files: %w", err)
 		case <-time.After(beat):
 			io.Copy(in, strings.NewReader("."))
