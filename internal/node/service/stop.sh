@@ -18,7 +18,7 @@ stop_services() {
 }
 
 move_manifest_aside() {
-	mkdir -p -m 700 "$AT_KEPT" && mkdir -p "$k$AT_MANIFESTS" "$AT_STOPPED" &&
+	mkdir -p -m 700 "$AT_KEPT" && mkdir -p "${k:?}$AT_MANIFESTS" "$AT_STOPPED" &&
 		ln -sfn "$k$AT_MANIFESTS/$1.yaml" "$AT_STOPPED/$1.yaml" && mv "$AT_MANIFESTS/$1.yaml" "$k$AT_MANIFESTS/"
 }
 

@@ -107,6 +107,7 @@ func preamble(g *goal.Goal, id model.HostID) string {
 		paths = append(paths, list)
 	}
 	vars := service.ProbeVars(g.Host(id).Services[:])
+	vars["ETCDS"], vars["FORMER"] = nil, nil
 	if h := g.Host(id); h.Services[model.Etcd] != nil || h.Services[model.APIServer] != nil {
 		vars["ETCDS"] = g.EtcdURLs()
 	}
