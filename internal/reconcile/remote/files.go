@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"maps"
 	"slices"
@@ -42,12 +43,17 @@ func RefreshCopies(ctx context.Context, e Env, h *goal.Host) error {
 	return service.RefreshCopies(ctx, e.Host, installed)
 }
 
+// AbsentScript prints the paths among its arguments that do not exist.
+//
+//go:embed absent.sh
+var AbsentScript string
+
 // Absent returns the paths that do not exist on a host.
 func Absent(ctx context.Context, h host.Runner, paths []string) ([]string, error) {
 	if len(paths) == 0 {
 		return nil, nil
 	}
-	out, err := host.Output(ctx, h, host.Script{What: "look for files", Text: `for p; do [ -e "$p" ] || echo "$p"; done`, Args: paths})
+	out, err := host.Output(ctx, h, host.Script{What: "look for files", Text: AbsentScript, Args: paths})
 	lines := strings.Split(out, "\n")
 	return lists.Where(paths, func(p string) bool { return slices.Contains(lines, p) }), err
 }
@@ -82,10 +88,11 @@ func Directories(tree backup.Tree) map[string]host.File {
 	return out
 }
 
-// accountScript creates a user and a group. One that is given by its ID needs no account.
-const accountScript = `group=-N
-case $2 in *[!0-9]*) getent group "$2" >/dev/null || groupadd -r "$2"; group=-g$2 ;; esac
-case $1 in *[!0-9]*) getent passwd "$1" >/dev/null || useradd -r -M "$group" -s "$(command -v nologin || echo /bin/false)" "$1" ;; esac`
+//go:embed account.sh
+var accountScript string
+
+//go:embed mkdir.sh
+var mkdirScript string
 
 // CreateUsersAndDirs creates the users and directories that files from another host need.
 func CreateUsersAndDirs(ctx context.Context, e Env, dirs map[string]host.File, files []host.File) error {
@@ -105,9 +112,6 @@ func CreateUsersAndDirs(ctx context.Context, e Env, dirs map[string]host.File, f
 			return err
 		}
 	}
-	_, err := Sh(ctx, e, "create directories", `while [ $# -gt 0 ]; do
-	[ -d "$3" ] || { mkdir -p "$3"; chmod "$1" "$3"; chown "$2" "$3"; }
-	shift 3
-done`, args...)
+	_, err := Sh(ctx, e, "create directories", mkdirScript, args...)
 	return err
 }

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	_ "embed"
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -12,10 +13,10 @@ import (
 
 // LingerScript kills an API server 5 s after it has closed its port. With kubeadm's settings, it would wait for watches, which never end,
 // until the kubelet kills it after half a minute.
-var LingerScript = service.Workloads + `for p in $(own_pids $UNIT_API_SERVER); do
-	! grep -qsa -e --shutdown- "/proc/$p/cmdline" || continue
-	systemd-run -q --no-block --collect -p RuntimeMaxSec=60 sh -c "while ss -Hltnp | grep -q pid=$p,; do sleep 0.2; done; sleep 5; kill -9 $p"
-done`
+var LingerScript = service.Workloads + lingerText
+
+//go:embed linger.sh
+var lingerText string
 
 // GatePod sends new connections to the other API servers, if there are any, until the host's own has restarted.
 func GatePod(ctx context.Context, e Env) error {

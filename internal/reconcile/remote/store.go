@@ -3,6 +3,7 @@ package remote
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"fmt"
 	"path"
 	"slices"
@@ -17,24 +18,11 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// placeScript takes paths in a store, and prints where each file exists with the digest that its directory is named after. A modified
-// file is backed up for investigation, and is then replaced.
-const placeScript = `for p; do
-	wants=${p#sha256/}; wants=${wants%%/*}
-	for d in $AT_SEED $AT_STORE; do
-		[ -s "$d/$p" ] || continue
-		is=$(digests "$d/$p")
-		if [ "${is%% *}" = "$wants" ]; then echo "there $p $d"; break; fi
-		[ "$d" = $AT_STORE ] || continue
-		k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)$d/$p
-		(umask 077 && mkdir -p "${k%/*}") && cp -p "$d/$p" "$k" && chmod 600 "$k" && echo "changed $p $k"
-	done
-done`
+//go:embed place.sh
+var placeScript string
 
-// holdScript prints where files are on a host that can pass them on to others.
-const holdScript = `for p; do
-	for d in $AT_SEED $AT_STORE; do [ ! -s "$d/$p" ] || { echo "there $p $d"; break; }; done
-done`
+//go:embed locate.sh
+var holdScript string
 
 // inStore returns an artifact's path in a store.
 func inStore(f artifact.File) string { return path.Join("sha256", f.SHA256, f.Name) }
@@ -97,20 +85,15 @@ func PlaceAndLink(ctx context.Context, e Env, files []artifact.File, at func(nam
 
 // LabelScript labels files as executables under SELinux, where systemd starts nothing that has the label of /var/lib. A read-only store
 // must be labelled by its owner.
-const LabelScript = `if [ -e /sys/fs/selinux/enforce ]; then for p; do [ ! -w "$p" ] || chcon -t bin_t "$p" || true; done; fi
-`
+//
+//go:embed label.sh
+var LabelScript string
 
 // LinkScript creates symlinks from arguments of the form LINK TARGET KEEP .... Each is renamed over the old one, so that the binary is
 // never missing. A correct link is left alone, and so is any working one if KEEP is not empty.
-const LinkScript = `while [ $# -gt 0 ]; do
-	if [ -n "$3" ] && [ -s "$1" ]; then :
-	elif [ ! -L "$1" ] || [ "$(readlink "$1")" != "$2" ]; then
-		[ -d "${1%/*}" ] || mkdir -p "${1%/*}"
-		ln -sfn "$2" "$1.new"
-		mv -fT "$1.new" "$1"
-	fi
-	shift 3
-done`
+//
+//go:embed link.sh
+var LinkScript string
 
 // WithDepot returns e with a Depot: the run's, or a new one for this step.
 func (e Env) WithDepot() Env {

@@ -2,6 +2,7 @@ package change
 
 import (
 	"context"
+	_ "embed"
 	"maps"
 	"path"
 	"slices"
@@ -55,13 +56,16 @@ func needsEdit(svc *service.Service) bool {
 		len(svc.Made.Others) > 0 && slices.ContainsFunc(slices.Collect(maps.Values(svc.Made.Flags)), unsorted)
 }
 
+//go:embed readfirst.sh
+var readFirstScript string
+
 // EditManifest changes the flags and the image in a component's manifest, if nothing else differs. It reports whether that was enough.
 func EditManifest(ctx context.Context, e remote.Env, svc *service.Service) (bool, error) {
 	at, from := svc.Path(), []string{svc.Path()}
 	if e.Have.At(e.ID()).Move.Begun { // BeginMove has moved it aside
 		from = append(from, path.Join(e.Goal.Layout.Own.Stopped, path.Base(at)))
 	}
-	text, err := remote.Sh(ctx, e, "read the manifest", `for f; do [ ! -f "$f" ] || exec cat "$f"; done`, from...)
+	text, err := remote.Sh(ctx, e, "read the manifest", readFirstScript, from...)
 	if err != nil || text == "" {
 		return false, err
 	}

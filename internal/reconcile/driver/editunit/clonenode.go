@@ -3,6 +3,7 @@ package editunit
 import (
 	"bytes"
 	"context"
+	_ "embed"
 	"slices"
 	"strings"
 
@@ -46,6 +47,9 @@ func assignPodCIDR(ctx context.Context, e remote.Env, pair clone.Pair, found map
 	return nil
 }
 
+//go:embed readfiles.sh
+var readFilesScript string
+
 // podCIDRs returns the pod CIDRs that other hosts have, and how many new hosts get theirs before this one, since several may join at once.
 // That number is -1 if a host could not be queried.
 func podCIDRs(ctx context.Context, e remote.Env, dir string, of model.HostID) (taken []string, before int) {
@@ -59,8 +63,7 @@ func podCIDRs(ctx context.Context, e remote.Env, dir string, of model.HostID) (t
 			unresponsive = true
 			continue
 		}
-		a, err := host.Query(ctx, e.On(id), host.Script{What: "read the pod network", Text: `for f in "$1"*; do [ -f "$f" ] && { frame "$f"; cat "$f"; }; done
-frame x; frame_end`, Args: []string{dir}})
+		a, err := host.Query(ctx, e.On(id), host.Script{What: "read the pod network", Text: readFilesScript, Args: []string{dir}})
 		if err != nil {
 			unresponsive = true
 			continue
@@ -85,6 +88,9 @@ frame x; frame_end`, Args: []string{dir}})
 // current is the suffix of the path of a certificate that the kubelet rotates itself.
 const current = "-current.pem"
 
+//go:embed linkcerts.sh
+var linkCertsScript string
+
 // writeLinked writes files, with a symlink for each certificate that the kubelet rotates. The kubelet does not rotate a regular file
 // (client-go: fileStore.updateSymlink), so the node would be lost when it expired.
 func writeLinked(ctx context.Context, e remote.Env, files []host.File) error {
@@ -98,10 +104,7 @@ func writeLinked(ctx context.Context, e remote.Env, files []host.File) error {
 	if err := remote.Write(ctx, e, files); err != nil || len(links) == 0 {
 		return err
 	}
-	old, err := remote.Sh(ctx, e, "link the kubelet's certificates", `for l; do
-	[ -L "$l" ] || [ ! -e "$l" ] || { mv -f "$l" "$l.old"; echo "$l"; }
-	ln -sfn "${l%`+current+`}-first.pem" "$l"
-done`, links...)
+	old, err := remote.Sh(ctx, e, "link the kubelet's certificates", linkCertsScript, links...)
 	for l := range strings.Lines(old) {
 		l = strings.TrimSpace(l)
 		e.Keep(l, l+".old")
@@ -109,27 +112,26 @@ done`, links...)
 	return err
 }
 
+//go:embed sandbox.sh
+var sandboxScript string
+
 // copySandboxImage copies the pod sandbox image, for a host that may have no access to a registry. If the other host cannot provide it, the
 // runtime pulls it.
 func copySandboxImage(ctx context.Context, e remote.Env, from host.Host) error {
-	// ctr is in the same directory as the runtime's binary.
-	const find = `p=$(systemctl show -p MainPID --value "$1"); d=$(readlink "/proc/$p/exe") || exit 0; PATH=${d%/*}:$PATH
-image=$(sed -nE "s/^ *sandbox(_image)? *= *['\"]([^'\"]+)['\"].*/\2/p" "$2" | head -n 1)
-[ -n "$image" ] || exit 0
-`
 	at := e.Goal.Layout
 	args := []string{at.Service(model.Containerd), at.Containerd.Config}
-	lacks, err := remote.Sh(ctx, e, "look for the sandbox image", find+`ctr -n k8s.io images ls -q | grep -qxF "$image" || echo "$image"`, args...)
+	lacks, err := remote.Sh(ctx, e, "look for the sandbox image", sandboxScript+
+		`ctr -n k8s.io images ls -q | grep -qxF "$image" || echo "$image"`, args...)
 	if err != nil || lacks == "" {
 		return nil
 	}
-	image, err := from.Run(ctx, host.Cmd{What: "export " + lacks, Args: []string{"sh", "-c", find + `ctr -n k8s.io images export --platform linux/` +
-		e.Goal.Host(e.ID()).Arch + ` - "$image"`, "sh", args[0], args[1]}})
+	image, err := from.Run(ctx, host.Cmd{What: "export " + lacks, Args: []string{"sh", "-c", sandboxScript +
+		`ctr -n k8s.io images export --platform linux/` + e.Goal.Host(e.ID()).Arch + ` - "$image"`, "sh", args[0], args[1]}})
 	if err != nil || len(image.Stdout) == 0 {
 		e.Say("%s: the image %s could not be copied from %s; no pod can start there until its runtime has pulled it", e.ID(), lacks, from.Name())
 		return nil
 	}
-	_, err = e.Host.Run(ctx, host.Cmd{What: "import " + lacks, Args: []string{"sh", "-c", find + `ctr -n k8s.io images import - >/dev/null`, "sh",
-		args[0], args[1]}, Stdin: bytes.NewReader(image.Stdout)})
+	_, err = e.Host.Run(ctx, host.Cmd{What: "import " + lacks, Args: []string{"sh", "-c", sandboxScript +
+		`ctr -n k8s.io images import - >/dev/null`, "sh", args[0], args[1]}, Stdin: bytes.NewReader(image.Stdout)})
 	return err
 }

@@ -3,6 +3,7 @@ package editunit
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"fmt"
 	"slices"
 
@@ -26,6 +27,9 @@ func updateNginx(ctx context.Context, e remote.Env, r change.Request) error {
 	return reloadWith(ctx, e, text)
 }
 
+//go:embed nginx.sh
+var reloadNginxScript string
+
 // reloadWith validates and installs a new configuration for the host's nginx. The same script reloads it, so that a lost connection
 // cannot separate the two.
 func reloadWith(ctx context.Context, e remote.Env, text string) error {
@@ -45,18 +49,8 @@ func reloadWith(ctx context.Context, e remote.Env, text string) error {
 	} else {
 		test = append(test, "-c", staged)
 	}
-	kept, err := remote.ShDetached(ctx, e, "reload nginx", "lead-away", `unit=$1 config=$2 kept=$3; shift 3
-trap 'rm -f "$config.quorate"' EXIT
-said=$("$@" -t 2>&1) || { echo "$said" >&2; exit 1; }
-k=$kept/$(date -u +%Y%m%dT%H%M%SZ)$config
-mkdir -p -m 700 "$kept"; mkdir -p "${k%/*}"; cp -p "$config" "$k"
-chmod --reference="$config" "$config.quorate"; chown --reference="$config" "$config.quorate"
-mv -f "$config.quorate" "$config"
-systemctl reload "$unit" 2>/dev/null || systemctl kill -s HUP --kill-who=main "$unit" || {
-	cp -p "$k" "$config" # else it would look as if nginx had read it
-	exit 1
-}
-echo "$k"`, append([]string{unit, config, at.Own.Kept, u.Binary()}, test...)...)
+	kept, err := remote.ShDetached(ctx, e, "reload nginx", "lead-away", reloadNginxScript,
+		append([]string{unit, config, at.Own.Kept, u.Binary()}, test...)...)
 	if err != nil {
 		return fmt.Errorf("point %s to the current API servers: %w", config, err)
 	}

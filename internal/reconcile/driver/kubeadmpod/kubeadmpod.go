@@ -2,6 +2,7 @@ package kubeadmpod
 
 import (
 	"context"
+	_ "embed"
 	"fmt"
 	"path"
 	"strings"
@@ -69,16 +70,15 @@ d=$2/$(date -u +%Y%m%dT%H%M%SZ)${1%/*}; mkdir -p -m 700 "$2" && mkdir -p "$d" &&
 	return err
 }
 
+//go:embed patches.sh
+var movePatchesScript string
+
 // prepareAdditions checks that the sources of the user's volumes exist. It also moves aside the component's patches that are no longer
 // desired, because kubeadm applies every patch that it finds.
 func prepareAdditions(ctx context.Context, e remote.Env, svc *service.Service) error {
 	wanted := lists.Map(svc.Files, func(f service.File) string { return path.Base(f.Path) })
-	out, err := remote.Sh(ctx, e, "move old patches aside", `cd "$1" 2>/dev/null || exit 0
-for f in "$3"*; do
-	[ -f "$f" ] || continue
-	case " $4 " in *" $f "*) continue ;; esac
-	mkdir -p -m 700 "$2"; k=$2/$(date -u +%Y%m%dT%H%M%SZ)$1; mkdir -p "$k" && mv "$f" "$k/" && echo "$1/$f	$k/$f"
-done`, e.Goal.Layout.Kubelet.Patches, e.Goal.Layout.Own.Kept, svc.Name, strings.Join(wanted, " "))
+	out, err := remote.Sh(ctx, e, "move old patches aside", movePatchesScript,
+		e.Goal.Layout.Kubelet.Patches, e.Goal.Layout.Own.Kept, svc.Name, strings.Join(wanted, " "))
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ done`, e.Goal.Layout.Kubelet.Patches, e.Goal.Layout.Own.Kept, svc.Name, strings.
 	if len(svc.Made.Sources) == 0 {
 		return nil
 	}
-	missing, err := remote.Sh(ctx, e, "check the volumes' sources", `for p; do [ -e "$p" ] || echo "$p"; done`, svc.Made.Sources...)
+	missing, err := remote.Sh(ctx, e, "check the volumes' sources", remote.AbsentScript, svc.Made.Sources...)
 	if err == nil && missing != "" {
 		err = fmt.Errorf("%s does not exist on %s, so its pod would never start; create it, or set pathType: "+
 			"DirectoryOrCreate (spec.components.%s.extraVolumes); nothing was changed", strings.Join(strings.Fields(missing), ", "), e.ID(),

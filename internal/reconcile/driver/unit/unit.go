@@ -2,6 +2,7 @@ package unit
 
 import (
 	"context"
+	_ "embed"
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
@@ -16,14 +17,8 @@ func Apply(ctx context.Context, e remote.Env, r change.Request) error {
 		change.Start)
 }
 
-// giveSockets changes the owner of the sockets of a unit's main process and its children.
-const giveSockets = `p=$(systemctl show -p MainPID --value "$1")
-[ "${p:-0}" != 0 ] && [ "$(stat -c %U "/proc/$p")" != "$2" ] || exit 0
-for p in "$p" $(cat "/proc/$p/task/$p/children" 2>/dev/null); do
-	for f in "/proc/$p/fd/"*; do
-		case $(readlink "$f") in socket:*) chown "$2" "$f" 2>/dev/null || true ;; esac
-	done
-done`
+//go:embed sockets.sh
+var giveSockets string
 
 // shareAddresses lets a load balancer bind the same addresses as one of another kind that root started, such as HAProxy. Linux allows
 // that only if the sockets have the same owner, which chown can change.

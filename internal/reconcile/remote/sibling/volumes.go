@@ -3,6 +3,7 @@ package sibling
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"maps"
@@ -152,12 +153,12 @@ func ControlPlaneNode(e remote.Env) (host.Host, error) {
 	return joined, nil
 }
 
+//go:embed volumes.sh
+var listVolumesScript string
+
 // readFiles reads files, and the contents of directories, from a host.
 func readFiles(ctx context.Context, from host.Host, to model.HostID, paths []string) (files []host.File, err error) {
-	out, err := host.Output(ctx, from, host.Script{What: "list the files in volumes", Text: `for p; do
-	[ -e "$p" ] || { echo "absent 0 $p"; continue; }
-	find -L "$p" -xdev -type f -exec stat -L -c '%a %s %n' {} + | head -n 65
-done`, Args: paths})
+	out, err := host.Output(ctx, from, host.Script{What: "list the files in volumes", Text: listVolumesScript, Args: paths})
 	if err != nil {
 		return nil, err
 	}

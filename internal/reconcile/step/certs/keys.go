@@ -3,6 +3,7 @@ package certs
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"strings"
@@ -108,6 +109,9 @@ func (s CopyKeys) Interim(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Keys = model.Is(model.PartialKeys) })
 }
 
+//go:embed installkeys.sh
+var installKeysScript string
+
 // Do implements Action. It builds the directory under a temporary name and renames it, so that a crash leaves all of it or none.
 func (s CreateCAs) Do(ctx context.Context, e remote.Env) error {
 	shared, err := pki.NewShared(pki.Options{KeyAlgorithm: e.Goal.File.Spec.PKI.KeyAlgorithm, CADays: e.Goal.File.Spec.PKI.CADays,
@@ -129,10 +133,7 @@ func (s CreateCAs) Do(ctx context.Context, e remote.Env) error {
 	}
 	// The unit has a name, so that the next run waits for it if this one loses its connection.
 	_, err = remote.ShDetached(ctx, e, "install the new keys", "mint",
-		`[ -e "$3" ] && { echo "keys have appeared meanwhile; apply again" >&2; exit 1; }
-chmod 755 "$1" "$5"; sync
-if [ -d "$2" ]; then k=$4/$(date -u +%Y%m%dT%H%M%SZ)$2; mkdir -p "${k%/*}"; mv -T "$2" "$k"; fi
-mv -T "$1" "$2"; sync`, fresh, at.Dir, at.CA.Cert, kept, fresh+strings.TrimPrefix(at.EtcdDir(), at.Dir))
+		installKeysScript, fresh, at.Dir, at.CA.Cert, kept, fresh+strings.TrimPrefix(at.EtcdDir(), at.Dir))
 	return err
 }
 

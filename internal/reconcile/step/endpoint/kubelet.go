@@ -83,7 +83,7 @@ func (s PointKubelet) Do(ctx context.Context, e remote.Env) error {
 
 // tryEndpointScript prints curl's error if the endpoint does not route to a server with the cluster's certificate.
 const tryEndpointScript = `[ -f $AT_CA_CERT ] && command -v curl >/dev/null || exit 0
-said=$(curl -qgsS --noproxy '*' -m 5 -o /dev/null --cacert $AT_CA_CERT "https://$1/" 2>&1) || echo "$said" | grep -m 1 '^curl: (' || true`
+out=$(curl -qgsS --noproxy '*' -m 5 -o /dev/null --cacert $AT_CA_CERT "https://$1/" 2>&1) || echo "$out" | grep -m 1 '^curl: (' || true`
 
 // tryEndpoint sends a request from the step's host, before a client there depends on the endpoint. A healthy load balancer does not prove
 // that it gets the connections: a pod's hostPort is only a NAT rule.

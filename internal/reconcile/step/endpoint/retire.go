@@ -3,6 +3,7 @@ package endpoint
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"slices"
@@ -87,6 +88,9 @@ var balancerName = map[model.Component]string{model.Nginx: "nginx", model.Balanc
 // drainSignal makes a load balancer close its listeners and finish its open connections.
 var drainSignal = map[model.Component]string{model.Nginx: "QUIT", model.Balancer: "TERM"}
 
+//go:embed retire.sh
+var retireScript string
+
 // Do implements Action. Without its unit file, systemd does not restart it, and stops it at once on shutdown. quorate-lb's client key for
 // etcd is deleted, because its successor runs as the same user. Connections that are waiting to be accepted when a listener closes
 // migrate to the other listeners on the address (net.ipv4.tcp_migrate_req: Documentation/networking/ip-sysctl.rst).
@@ -96,18 +100,8 @@ func (s Retire) Do(ctx context.Context, e remote.Env) error {
 	if s.Old == model.Balancer {
 		second = at.Balancer.Failover
 	}
-	_, err := remote.ShDetached(ctx, e, "stop the previous load balancer", "retire", `[ ! -f "$5" ] || { systemctl stop "${5##*/}"; rm -f "$5"; }
-systemctl disable -q --no-reload "$1" 2>/dev/null || true
-rm -f "$2"
-rm -rf "$4"
-systemctl daemon-reload
-systemctl is-active -q "$1" || { systemctl reset-failed -q "$1" 2>/dev/null || true; exit 0; }
-was=$(sysctl -n net.ipv4.tcp_migrate_req 2>/dev/null || true)
-[ -z "$was" ] || sysctl -q -w net.ipv4.tcp_migrate_req=1 || true
-systemctl kill --kill-who=main -s "$3" "$1"
-sleep 2
-[ -z "$was" ] || sysctl -q -w "net.ipv4.tcp_migrate_req=$was" || true`, at.Service(s.Old), at.UnitPath(s.Old), drainSignal[s.Old],
-		at.Private(s.Old), second)
+	_, err := remote.ShDetached(ctx, e, "stop the previous load balancer", "retire", retireScript,
+		at.Service(s.Old), at.UnitPath(s.Old), drainSignal[s.Old], at.Private(s.Old), second)
 	return err
 }
 

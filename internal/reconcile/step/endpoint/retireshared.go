@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 
@@ -55,6 +56,9 @@ func (s RetireShared) Interim(c *model.Cluster) {
 	})
 }
 
+//go:embed retireshared.sh
+var retireSharedScript string
+
 // Do implements Action. Without their unit files, systemd restarts neither. A transient unit waits for the last connection, so that it
 // outlives quorate; it gives up if they are installed again. If quorate-lb has taken over the address and the port, HAProxy drains its
 // connections by itself.
@@ -63,14 +67,7 @@ func (s RetireShared) Do(ctx context.Context, e remote.Env) error {
 	if precond.WantsLocalLB(s.Want) {
 		succeeded = "yes"
 	}
-	_, err := remote.ShDetached(ctx, e, "stop HAProxy and keepalived", "retire", `systemctl disable -q --no-reload "$1" "$2" 2>/dev/null || true
-rm -f "$3" "$4"
-systemctl daemon-reload
-systemctl is-active -q "$1" || systemctl is-active -q "$2" || exit 0
-[ -z "$6" ] || { systemctl stop "$2"; systemctl kill --kill-who=main -s USR1 "$1"; exit 0; }
-systemd-run -q --collect --unit=quorate-drain-haproxy sh -c 'n=3600
-while [ $n -gt 0 ] && [ ! -e "$4" ] && ss -Htn state established "( sport = :$1 )" | grep -q .; do sleep 1; n=$((n - 1)); done
-[ -e "$4" ] || systemctl stop "$2" "$3"' sh "$5" "$1" "$2" "$3" 2>/dev/null || systemctl is-active -q quorate-drain-haproxy.service`,
+	_, err := remote.ShDetached(ctx, e, "stop HAProxy and keepalived", "retire", retireSharedScript,
 		at.Service(model.HAProxy), at.Service(model.Keepalived), at.UnitPath(model.HAProxy), at.UnitPath(model.Keepalived),
 		fmt.Sprint(e.Goal.File.EndpointPort()), succeeded)
 	return err

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	_ "embed"
 	"path"
 	"slices"
 	"strings"
@@ -43,16 +44,8 @@ func CanSave(ctx context.Context, h host.Host, at layout.Layout) error {
 	return etcd.CanSave(ctx, h, at)
 }
 
-// etcdutlScript prints nothing if the host's etcdutl has the flags that recover.sh needs, or if there is none. Otherwise it prints the
-// path, and on a second line the error if the program fails.
-const etcdutlScript = `[ -e $AT_TOOLS/etcdutl ] || exit 0
-if help=$($AT_TOOLS/etcdutl snapshot restore --help 2>&1); then
-	case $help in *--bump-revision*) ;; *) readlink -f $AT_TOOLS/etcdutl ;; esac
-else
-	status=$?
-	readlink -f $AT_TOOLS/etcdutl
-	printf 'exit status %s: %s\n' $status "$help"
-fi`
+//go:embed etcdutl.sh
+var etcdutlScript string
 
 // checkEtcdutl refuses an etcdutl with which a recovery would fail after etcd has been stopped.
 func checkEtcdutl(ctx context.Context, h host.Host, at layout.Layout) error {

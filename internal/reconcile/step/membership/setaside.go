@@ -3,6 +3,7 @@ package membership
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"errors"
 
 	"quorate.dev/quorate/internal/config/layout"
@@ -51,18 +52,16 @@ func (s SetAside) Interim(c *model.Cluster) {
 	})
 }
 
+//go:embed setaside.sh
+var setAsideScript string
+
 func (s SetAside) Do(ctx context.Context, e remote.Env) error {
 	at := e.Goal.Layout
 	services := []string{at.Unit(model.Etcd)}
 	for _, v := range StaleComponents(e.Have.Hosts[s.ID]) {
 		services = append(services, at.Unit(v))
 	}
-	kept, err := remote.ShDetached(ctx, e, "move old etcd data aside", "set-aside", service.Script(at, `k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)
-stop_services "$@"
-d=$k$AT_ETCD_DATA; mkdir -p -m 700 "$d"
-[ -e $AT_ETCD_DATA/member ] && mv $AT_ETCD_DATA/member "$d/"
-for f in $AT_ETCD_LOG/*.wal; do [ ! -f "$f" ] || { mkdir -p "$k$AT_ETCD_LOG" && mv "$f" "$k$AT_ETCD_LOG/"; }; done
-install -D -m 0644 /dev/null $AT_BOOTSTRAPPED; echo "$d"`), services...)
+	kept, err := remote.ShDetached(ctx, e, "move old etcd data aside", "set-aside", service.Script(at, setAsideScript), services...)
 	if err != nil {
 		return remote.WithStderr(err)
 	}

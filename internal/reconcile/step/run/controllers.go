@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"slices"
 
@@ -39,17 +40,8 @@ func (s Step) startsWithAPI(c model.Cluster, h model.Host) bool {
 	return s.Want.Components[model.APIServer].Pod && s.apiReady(c, h) == nil
 }
 
-// refreshScript restarts the leading controller manager if it has lived through a start of its API server in the last 150 s. client-go
-// resets its backoff two minutes after the last failure. Only the leader runs controllers, and lists them in its health checks.
-const refreshScript = `started() { cut -d' ' -f22 "/proc/$1/stat" 2>/dev/null; } # in hundredths of a second since boot
-pid() { systemctl show -p MainPID --value "$1"; }
-checks() { curl -qskf --noproxy '*' -m 2 "https://$IP_LOOPBACK:$PORT_CONTROLLER_MANAGER/healthz?verbose"; }
-api=$(started "$(pid $UNIT_API_SERVER)") && own=$(started "$(pid $UNIT_CONTROLLER_MANAGER)") || exit 0
-[ "$own" -lt "$api" ] && [ $(($(started self) - api)) -lt 15000 ] || exit 0
-if said=$(checks); then case $said in *lifecycle*) ;; *) exit 0 ;; esac; fi
-systemctl restart $UNIT_CONTROLLER_MANAGER
-for _ in 1 2 3 4 5 6 7 8 9 10; do sleep 1; ! checks >/dev/null || break; done # it cannot start without the API server
-echo restarted`
+//go:embed controllers.sh
+var refreshScript string
 
 // refreshControllers keeps a controller manager from living through two restarts of its API server in quick succession. It keeps its
 // lease during a short one, but its watches reconnect with a backoff that grows to a minute. It then misses the nodes' heartbeats, and

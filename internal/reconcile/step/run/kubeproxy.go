@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	_ "embed"
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
@@ -11,11 +12,9 @@ import (
 var kubeProxy = traits{group: nodeAgents, ready: Step.nodeReady}
 
 // DropUnusedChains deletes the kubernetes Service's endpoint chains. nftables refuses that for those that are in use.
-const DropUnusedChains = `for family in ip ip6; do
-	for chain in $(nft list chains $family 2>/dev/null | awk '$2 ~ /^endpoint-.*-default\/kubernetes\// { print $2 }'); do
-		nft delete chain $family kube-proxy "$chain" 2>/dev/null || true
-	done
-done`
+//
+//go:embed kubeproxy.sh
+var DropUnusedChains string
 
 // prepareProxy runs before kube-proxy starts. In nftables mode, it empties the chain of an endpoint that is gone, and deletes it later.
 // A new process takes that chain for complete, so pods could never reach an API server that has just restarted.

@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	_ "embed"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,8 +15,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
-// loadedScript prints the peak memory in KiB and the bytes read from disk, for each process with one of the given names.
-const loadedScript = `for p in $(own_pids "$@"); do grep -hE '^(VmHWM|read_bytes):' "/proc/$p/status" "/proc/$p/io"; done; true`
+//go:embed loading.sh
+var loadedScript string
 
 // loaded measures how much data the step's etcd or API server has loaded. Neither reports progress while it reads the database
 // or fills its caches.

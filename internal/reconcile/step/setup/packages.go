@@ -41,6 +41,9 @@ var packagesScript string
 // busyEvery is the interval between checks for a running package manager.
 const busyEvery = 3 * time.Second
 
+//go:embed install.sh
+var installScript string
+
 func (s Packages) Do(ctx context.Context, e remote.Env) error {
 	lacks := e.Have.Hosts[s.ID].Packages.Or(model.Set[string]{})
 	var debian, redhat []string
@@ -53,15 +56,8 @@ func (s Packages) Do(ctx context.Context, e remote.Env) error {
 	if err := alone(ctx, e, text); err != nil {
 		return err
 	}
-	const then = `
-get "$1" "$2"
-for u in nginx haproxy keepalived; do # units of quorate's own run them
-	case " $1 " in *" $u "* | *" $u-light "*) systemctl disable --now $u 2>/dev/null || true ;; esac
-done
-for c in $3; do
-	case $c in $4) [ -e "$c" ] || [ -e "$5" ] ;; /*) [ -e "$c" ] ;; *) command -v "$c" >/dev/null ;; esac || { echo "$c is missing although its package is installed; install it manually" >&2; exit 1; }
-done`
-	_, err := host.Output(ctx, e.Host, host.Script{What: "install " + strings.Join(debian, " "), Text: text + then, Unit: "packages",
+	_, err := host.Output(ctx, e.Host, host.Script{What: "install " + strings.Join(debian, " "),
+		Text: text + installScript, Unit: "packages",
 		Args: []string{strings.Join(debian, " "), strings.Join(redhat, " "), strings.Join(lacks.List(), " "),
 			e.Goal.Layout.Nginx.Stream, e.Goal.Layout.Nginx.Stream64}})
 	return err

@@ -3,6 +3,7 @@ package setup
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"maps"
 	"slices"
 
@@ -128,17 +129,8 @@ func (s System) restartProxy(ctx context.Context, e remote.Env, old, block strin
 	return err
 }
 
-// settingsScript applies the settings now, and makes sure that they survive a reboot. A file that is read after quorate's, as hardening
-// guides often add, would otherwise override them.
-const settingsScript = `for m; do case $m in *.*) ;; *) modprobe -q "$m" 2>/dev/null || true ;; esac; done
-sysctl -q -p $AT_SYSCTLS
-last=
-for f in "${AT_SYSCTLS%/*}"/*.conf; do
-	case $f in $AT_SYSCTLS) last=own ;; $AT_SYSCTLS_LAST) ;; *)
-		for k; do case $k in *.*) [ -z "$last" ] || ! grep -qs "^[^#;]*${k##*.}" "$f" || last=$f ;; esac; done ;;
-	esac
-done
-case $last in /*) cp -p $AT_SYSCTLS $AT_SYSCTLS_LAST ;; esac`
+//go:embed settings.sh
+var settingsScript string
 
 // namesScript makes systemd load the unit that restores the cluster's host names, or removes that unit once there are none.
 const namesScript = `grep -q '^# BEGIN quorate' /etc/hosts || rm -f $AT_NAMES_HOOK $AT_NAMES_UNIT $AT_NAMES

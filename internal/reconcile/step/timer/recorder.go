@@ -2,6 +2,7 @@ package timer
 
 import (
 	"context"
+	_ "embed"
 	"encoding/json"
 	"errors"
 
@@ -57,17 +58,8 @@ func (s InstallRecorder) Interim(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) { h.Recorder.Valid = false })
 }
 
-// startRecorder starts the recorder, and waits for and prints its first report, so that the history covers the snapshot that follows.
-const startRecorder = `unit=${AT_HISTORY_UNIT##*/}
-systemctl daemon-reload
-systemctl start "$unit"
-for _ in $(seq 150); do
-	! grep -sE '"(recorded|problem)"' $AT_HISTORY_REPORT || exit 0
-	sleep 0.2
-done
-echo "the history recorder does not start:" >&2
-journalctl -qu "$unit" -n 5 -o cat >&2
-exit 1`
+//go:embed startrecorder.sh
+var startRecorder string
 
 func (s InstallRecorder) Do(ctx context.Context, e remote.Env) error {
 	h, err := e.Desired(s.ID)

@@ -1,0 +1,20 @@
+package remote
+
+import (
+	"testing"
+
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/util/shelltest"
+)
+
+func TestShellcheck(t *testing.T) {
+	at := layout.Systemd()
+	shelltest.Check(t,
+		at.Script(LingerScript+RestartPodScript),
+		at.Script(StopPodsScript),
+		at.Script(service.DigestScript+placeScript),
+		at.Script(holdScript),
+		service.Script(at, stopScript),
+	)
+}
