@@ -15,7 +15,7 @@ existing() { while read -r n f; do [ ! -f "$f" ] || echo "$n $(stat -L -c '%a %U
 # terminated, and the kubelet restarts it.
 restart_pending() {
 	systemctl daemon-reload
-	[ -e "$pending_restarts" ] || return 0
+	[ -e "${pending_restarts:?}" ] || return 0
 	for n in $(sort -u "$pending_restarts"); do
 		if no_unit "$n"; then
 			for p in $(own_pids "$n"); do kill "$p" || true; done

@@ -286,7 +286,7 @@ case $to_destroy in *" data "*)
 	;;
 esac
 [ ! -d $AT_ETCD_DATA ] || chown -R root:root $AT_ETCD_DATA # its user is about to be deleted
-if [ -n "$found" ]; then back_up $kubeadm_files; else back_up $AT_KUBERNETES; fi
+if [ -n "$found" ]; then back_up ${kubeadm_files:?}; else back_up $AT_KUBERNETES; fi
 back_up $AT_ETCD_DATA/member $AT_ETCD_DATA/.quorate-old $AT_HISTORY_DIR
 back_up $AT_ETCD_LOG/*.wal
 back_up_etcd_unit
