@@ -5,5 +5,5 @@ for u in nginx haproxy keepalived; do # quorate runs them in its own units
 	case " $1 " in *" $u "* | *" $u-light "*) systemctl disable --now $u 2>/dev/null || true ;; esac
 done
 for c in $3; do
-	case $c in $4) [ -e "$c" ] || [ -e "$5" ] ;; /*) [ -e "$c" ] ;; *) command -v "$c" >/dev/null ;; esac || { echo "$c is missing although its package is installed; install it manually" >&2; exit 1; }
+	case $c in "$4") [ -e "$c" ] || [ -e "$5" ] ;; /*) [ -e "$c" ] ;; *) command -v "$c" >/dev/null ;; esac || { echo "$c is missing although its package is installed; install it manually" >&2; exit 1; }
 done

@@ -4,7 +4,7 @@ for m; do case $m in *.*) ;; *) modprobe -q "$m" 2>/dev/null || true ;; esac; do
 sysctl -q -p $AT_SYSCTLS
 last=
 for f in "${AT_SYSCTLS%/*}"/*.conf; do
-	case $f in $AT_SYSCTLS) last=own ;; $AT_SYSCTLS_LAST) ;; *)
+	case $f in "$AT_SYSCTLS") last=own ;; "$AT_SYSCTLS_LAST") ;; *)
 		for k; do case $k in *.*) [ -z "$last" ] || ! grep -qs "^[^#;]*${k##*.}" "$f" || last=$f ;; esac; done ;;
 	esac
 done
