@@ -8,7 +8,7 @@ const drivers = "internal/reconcile/driver/"
 var (
 	adoption    = area{"internal/ops/adopt/", "internal/node/edit/", drivers + "editpod/", "test/foreign/"}
 	handWritten = area{"internal/ops/adopt/units/", "internal/render/clone/", "internal/node/edit/", drivers + "editunit/",
-"test/foreign/binary"}
+		"test/foreign/binary"}
 	installers  = area{"internal/ops/adopt/", "internal/render/clone/", "internal/reconcile/goal/", drivers + "edit", "test/foreign/"}
 	staticPods  = area{"internal/render/kubeadm/", drivers + "kubeadmpod/"}
 	balancing   = area{"internal/lb/", "cmd/quorate-lb/"}

@@ -34,6 +34,10 @@ const (
 	adoptedPods = kubeadm + adopted + `
   components: {kube-apiserver: {extraArgs: {event-ttl: 3h}}}
   adopted: {from: kubeadm, hosts: [cp1, cp2, w1]}`
+	unmanagedEtcd = `
+    - {name: etcd1, address: 192.0.2.31, roles: [etcd]}` + kubeadm + adopted + `
+  etcd: {topology: external}
+  adopted: {from: kubeadm, hosts: [cp1, cp2, w1, etcd1]}`
 	installer = adopted + `
   kubernetes: {version: v1.36.3, flavour: kubeadm}
   controlPlaneEndpoint: api.example:6443

@@ -104,15 +104,23 @@ stream {
 }
 `
 
+// bystanders are files that no change may touch.
+var bystanders = map[string]string{
+	"/etc/kubernetes/manifests/web.yaml":               "kind: Pod\n",
+	"/etc/systemd/system/web.service":                  "[Service]\n",
+	"/run/running/web.service":                         "old process",
+	"/etc/systemd/system/kubelet.service.d/proxy.conf": "[Service]\nEnvironment=NO_PROXY=*\n",
+}
+
 // populate gives a host the files of its components, and some that are not quorate's.
 func (w *cluster) populate(s *sandbox) {
 	g := w.env.Goal
 	h := g.Hosts[model.HostID(s.name)]
 	s.put("/etc/nginx.conf", proxyConfig)
 	s.put("/etc/kubernetes/kube-scheduler.yaml", "kind: KubeSchedulerConfiguration\n")
-	s.put("/etc/kubernetes/manifests/web.yaml", "kind: Pod\n")
-	s.put("/etc/systemd/system/web.service", "[Service]\n")
-	s.put("/etc/systemd/system/kubelet.service.d/proxy.conf", "[Service]\nEnvironment=NO_PROXY=*\n")
+	for file, text := range bystanders {
+		s.put(file, text)
+	}
 	s.install(g.Layout.Binary("kubeadm"), "#!/bin/sh\nexec kubeadm \"$@\"\n")
 	s.install(g.Layout.Binary("quorate-lb"), "#!/bin/sh\n")
 	s.install(g.Layout.Binary("containerd"), "#!/bin/sh\n")
@@ -126,6 +134,7 @@ func (w *cluster) populate(s *sandbox) {
 			s.put(c.From, path.Base(c.From))
 		}
 		s.install(g.VersionLink(v.String()), "#!/bin/sh\n# new\n")
+		s.put("/run/running/"+svc.Name+".service", "old process")
 		switch {
 		case svc.IsPod():
 			s.put(svc.Path(), fmt.Sprintf("# edited\nkind: Pod\nspec:\n  containers:\n  - name: %s\n    image: registry.example/%[1]s:%s\n"+

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -108,6 +109,9 @@ func (s *sandbox) WriteFiles(_ context.Context, files []host.File) ([]string, er
 	s.log.files(s.name, files)
 	return make([]string, len(files)), s.change(func() error {
 		for _, f := range files {
+			if old, err := os.ReadFile(s.root + f.Path); err == nil && !f.NoBackup {
+				s.put(filepath.Join(layout.Quorate().Kept, strconv.Itoa(s.calls), f.Path), string(old))
+			}
 			mode := fs.FileMode(f.Perm())
 			testenv.Check(s.t, os.Chmod(testenv.CreateFile(s.t, s.root+f.Path, f.Content, mode), mode))
 		}
@@ -142,4 +146,11 @@ func (s *sandbox) state() map[string]string {
 
 func (s *sandbox) move(from, to string) {
 	testenv.Check(s.t, os.MkdirAll(filepath.Dir(s.root+to), 0o700), os.Rename(s.root+from, s.root+to))
+}
+
+// hasBackup reports whether a file was backed up with the content that it had in an earlier state.
+func (s *sandbox) hasBackup(path, state string) bool {
+	_, text, _ := strings.Cut(state, "\n")
+	backups := testenv.Must(filepath.Glob(s.root + layout.Quorate().Kept + "/*" + path))
+	return slices.ContainsFunc(backups, func(b string) bool { return withoutKeys(testenv.ReadFile(s.t, b)) == text })
 }
