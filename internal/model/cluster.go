@@ -85,12 +85,12 @@ func (c Cluster) Clone() Cluster {
 
 // Try applies a change to some hosts and to the cluster-wide facts, inspects the result, and reverts it. It
 // is a cheap alternative to Clone. A change must not modify Addons in place.
-func (c *Cluster) Try(change func(*Cluster), look func(), ids ...HostID) {
+func (c *Cluster) Try(change func(*Cluster), inspect func(), ids ...HostID) {
 	was := *c
 	if len(ids) == 1 { // the common case, which needs no allocation
 		h, there := c.Hosts[ids[0]]
 		change(c)
-		look()
+		inspect()
 		was.scratch = c.scratch
 		*c = was
 		c.restore(ids[0], h, there)
@@ -101,7 +101,7 @@ func (c *Cluster) Try(change func(*Cluster), look func(), ids ...HostID) {
 		hosts[i], there[i] = c.Hosts[id]
 	}
 	change(c)
-	look()
+	inspect()
 	was.scratch = c.scratch
 	*c = was
 	for i, id := range ids {

@@ -19,7 +19,7 @@ type part struct {
 	etcd  bool  // its etcd member is healthy
 	voter bool  // its etcd member is a healthy voter
 	api   bool  // its API server is ready, provided that it can reach etcd
-	way   Route // the route from its API server to etcd
+	route Route // the route from its API server to etcd
 	// carries is set if the host can hold the virtual IP, and behind are its backends in that case.
 	carries bool
 	behind  HostSet
@@ -28,7 +28,7 @@ type part struct {
 // part summarizes the host. An etcd host whose membership is unknown counts toward the size of the quorum, but as down.
 func (h *Host) part(id HostID) part {
 	m, known := h.Etcd.Member.Get()
-	p := part{id: id, up: h.Up(), way: h.etcdWay()}
+	p := part{id: id, up: h.Up(), route: h.etcdRoute()}
 	p.votes = known && m != NoMember && m != Learner || !known && h.Roles.Has(EtcdHost)
 	p.etcd = h.Up() && h.Runs(Etcd) && h.Etcd.Healthy.Is(true)
 	p.voter = p.etcd && m == Voter
@@ -41,9 +41,9 @@ func (h *Host) part(id HostID) part {
 
 // served reports whether p's API server could reach a healthy etcd member if the host dead were lost. Load balancers use only voters.
 func (c Cluster) served(p *part, parts []part, dead HostID) bool {
-	return c.carried(p.way, dead) && slices.ContainsFunc(parts, func(e part) bool {
-		uses := e.voter || e.etcd && p.way.Kind == EachDirectly
-		return uses && e.id != dead && p.way.Backends.Has(e.id)
+	return c.carried(p.route, dead) && slices.ContainsFunc(parts, func(e part) bool {
+		uses := e.voter || e.etcd && p.route.Kind == EachDirectly
+		return uses && e.id != dead && p.route.Backends.Has(e.id)
 	})
 }
 
@@ -136,7 +136,7 @@ func (c Cluster) Serving() []HostID { return c.serving(c.parts(), "") }
 // reach any that is serving.
 func (c Cluster) Strands(id HostID, serving []HostID) bool {
 	h := c.Hosts[id]
-	return h.client() && !c.reaches(id, h.apiWay(), serving, "")
+	return h.client() && !c.reaches(id, h.apiRoute(), serving, "")
 }
 
 // Health evaluates the cluster's current state.
@@ -150,13 +150,13 @@ func (c Cluster) Health() Health {
 		if !w.client() {
 			continue
 		}
-		switch way := w.apiWay(); {
-		case !c.reaches(id, way, up, ""):
+		switch route := w.apiRoute(); {
+		case !c.reaches(id, route, up, ""):
 			h.Stranded = append(h.Stranded, id)
 		case c.IsCritical(id):
-			lone[id] = way
+			lone[id] = route
 		default:
-			shared[way] = true
+			shared[route] = true
 		}
 	}
 	slices.Sort(h.Stranded)
@@ -167,11 +167,11 @@ func (c Cluster) Health() Health {
 		d := parts[i].id
 		after := c.serving(parts, d)
 		fatal := h.Etcd && !quorum(parts, d) || h.API && len(after) == 0
-		for way := range shared {
-			fatal = fatal || !c.reaches("", way, after, d)
+		for route := range shared {
+			fatal = fatal || !c.reaches("", route, after, d)
 		}
-		for id, way := range lone {
-			fatal = fatal || id != d && !c.reaches(id, way, after, d)
+		for id, route := range lone {
+			fatal = fatal || id != d && !c.reaches(id, route, after, d)
 		}
 		if fatal {
 			h.Fatal = append(h.Fatal, d)
@@ -185,9 +185,9 @@ func (c Cluster) Health() Health {
 type Vital struct {
 	part
 	client  bool
-	way     Route
+	route   Route
 	kubeVIP bool
 }
 
 // Vital returns the part of this host's state that the cluster's health depends on.
-func (h *Host) Vital() Vital { return Vital{h.part(""), h.client(), h.apiWay(), h.KubeVIP.works()} }
+func (h *Host) Vital() Vital { return Vital{h.part(""), h.client(), h.apiRoute(), h.KubeVIP.works()} }

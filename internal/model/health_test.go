@@ -285,9 +285,9 @@ func carried(on ...model.HostID) func(*model.Host) {
 }
 
 // nodes gives control plane hosts a running kubelet.
-func nodes(c *model.Cluster, way func(*model.Host), ids ...model.HostID) {
+func nodes(c *model.Cluster, route func(*model.Host), ids ...model.HostID) {
 	for _, id := range ids {
-		c.Edit(id, func(h *model.Host) { h.Components[model.Kubelet].Running = model.Is("k"); way(h) })
+		c.Edit(id, func(h *model.Host) { h.Components[model.Kubelet].Running = model.Is("k"); route(h) })
 	}
 }
 

@@ -36,7 +36,8 @@ func (c Cluster) Losses() (losses []Loss) {
 			loss.Cause = OnlyEtcd
 		default:
 			for _, node := range c.IDs() {
-				if h := c.Hosts[node]; node != id && h.client() && !slices.Contains(health.Stranded, node) && !c.reaches(node, h.apiWay(), after, id) {
+				if h := c.Hosts[node]; node != id && h.client() && !slices.Contains(health.Stranded, node) &&
+					!c.reaches(node, h.apiRoute(), after, id) {
 					loss.CutOff = append(loss.CutOff, string(node))
 				}
 			}
@@ -52,7 +53,7 @@ func (c Cluster) Losses() (losses []Loss) {
 // UsesExternalLB reports whether a node depends on a load balancer whose hosts are unknown, and which Health therefore trusts.
 func (c Cluster) UsesExternalLB() bool {
 	for _, h := range c.Hosts {
-		if way := h.apiWay(); h.client() && way.Kind == SharedBalancer && way.Carriers.IsEmpty() && !c.ThroughKubeVIP(way) {
+		if route := h.apiRoute(); h.client() && route.Kind == SharedBalancer && route.Carriers.IsEmpty() && !c.ThroughKubeVIP(route) {
 			return true
 		}
 	}

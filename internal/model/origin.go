@@ -9,7 +9,7 @@ const (
 	OwnUnits   Origin = iota // quorate writes systemd units
 	OwnPods                  // quorate has kubeadm write static pods
 	FoundPods                // adopted kubeadm pods: quorate edits only specific values
-	FoundUnits               // adopted systemd units: quorate edits only their lists of hosts
+	FoundUnits               // adopted systemd units: quorate edits only specific flags
 	Elsewhere                // unmanaged external etcd
 	NumOrigins
 )
@@ -24,7 +24,7 @@ func (o Origin) Found() bool { return o >= FoundPods }
 // Pod reports whether the component is one of kubeadm's pods.
 func (o Origin) Pod() bool { return o == OwnPods || o == FoundPods }
 
-// Cloned reports whether the component is an adopted systemd unit: quorate edits only its lists of hosts, and a host that
+// Cloned reports whether the component is an adopted systemd unit: quorate edits only specific flags, and a host that
 // joins gets a clone of another host's unit.
 func (of Origins) Cloned(v Component) bool { return of[v] == FoundUnits }
 

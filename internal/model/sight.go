@@ -80,17 +80,17 @@ func (c Cluster) SeenAPI() Known[bool] {
 		return Is(true)
 	}
 	ready := slices.ContainsFunc(c.critical, func(id HostID) bool { h := c.Hosts[id]; return h.Up() && h.Ready.Is(true) })
-	masters := slices.DeleteFunc(c.NotQueried(), func(id HostID) bool {
+	controlPlane := slices.DeleteFunc(c.NotQueried(), func(id HostID) bool {
 		h := c.Hosts[id]
 		return h.Roles != 0 && !h.Roles.Has(ControlPlane)
 	})
-	if quorum := c.SeenQuorum(); len(masters) == 0 && ready && !quorum.Known() {
+	if quorum := c.SeenQuorum(); len(controlPlane) == 0 && ready && !quorum.Known() {
 		return quorum
 	}
-	if len(masters) == 0 || c.SeenQuorum().Is(false) { // no API server can serve without quorum
+	if len(controlPlane) == 0 || c.SeenQuorum().Is(false) { // no API server can serve without quorum
 		return Is(false)
 	}
-	return Unknown[bool](unaskedWhy(masters))
+	return Unknown[bool](unaskedWhy(controlPlane))
 }
 
 func unaskedWhy(ids []HostID) string { return Join(ids, ", ") + " could not be queried" }
@@ -132,7 +132,7 @@ func (h *Host) Missed() bool {
 // assumed: every backend and load balancer on its route could be queried.
 func (c Cluster) SeenStranded(id HostID) bool {
 	h := c.Hosts[id]
-	w := h.apiWay()
+	w := h.apiRoute()
 	if !c.SeenAPI().Known() && len(c.NotQueried()) == 0 { // only etcd is in doubt
 		return false
 	}

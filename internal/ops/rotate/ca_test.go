@@ -20,7 +20,7 @@ import (
 // simulated returns a healthy cluster and its goal.
 func simulated(t *testing.T, kind string) (have, want model.Cluster) {
 	kind, dedicated := strings.CutPrefix(kind, "dedicated ")
-	ways, others := map[string]steptest.Ways{"systemd": steptest.Builtin, "haproxy": steptest.HAProxy, "kubeadm": steptest.Kubeadm,
+	ways, others := map[string]steptest.Routing{"systemd": steptest.Builtin, "haproxy": steptest.HAProxy, "kubeadm": steptest.Kubeadm,
 		"units": steptest.Local, "adopted": steptest.Kubeadm, "etcd unit": steptest.Kubeadm}[kind], "w1 w2"
 	if kind == "haproxy" {
 		others = "lb1 lb2 w1 w2"

@@ -11,10 +11,11 @@ import (
 	"quorate.dev/quorate/internal/render/addon"
 )
 
-// A CoreDNS that forwards to itself is briefly ready before it exits. Within dnsLooks observations, dnsEvery apart, it has exited twice.
+// A CoreDNS that forwards to itself is briefly ready before it exits. Within dnsObservations observations, dnsEvery apart, it has exited
+// twice.
 const (
-	dnsLooks = 10
-	dnsEvery = 2 * time.Second
+	dnsObservations = 10
+	dnsEvery        = 2 * time.Second
 )
 
 // DNSLasts watches whether the CoreDNS that a plan applied keeps running, for callers with reason to doubt
@@ -32,7 +33,7 @@ func (e *Engine) DNSLasts(ctx context.Context, p plan.Plan) error {
 
 func (e *Engine) watchDNS(ctx context.Context, about plan.About) error {
 	e.tell(Event{Kind: Note, Text: "waiting to see whether CoreDNS keeps running"})
-	for range dnsLooks {
+	for range dnsObservations {
 		if err := pause(ctx, dnsEvery); err != nil {
 			return err
 		}

@@ -26,7 +26,7 @@ func (d *dnsFor) QueryServers(context.Context) (*observe.Observation, error) {
 func TestDNSThatEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := addons.Addon{Name: "coredns"}
-		for looks, fails := range map[int]bool{2: true, dnsLooks: false} {
+		for looks, fails := range map[int]bool{2: true, dnsObservations: false} {
 			e := &Engine{eyes: &dnsFor{looks: looks}}
 			if err := e.DNSLasts(t.Context(), plan.Plan{Stages: []plan.Stage{{Steps: []plan.Step{s}}}}); errors.As(err, new(FailedError)) != fails {
 				t.Errorf("well for %d looks: %v", looks, err)

@@ -17,7 +17,7 @@
 // If an API server or etcd member that was healthy earlier in the run stops responding, and no step has stopped it, the
 // engine starts nothing new for up to a minute (steady.go). Otherwise, a server that is merely slow would be removed
 // from the load balancers, and restarts that had been safe would be refused. While no API server responds, the engine
-// uses the last known Nodes and objects (told.go). Before any step that would be harmful with one host fewer, it
+// uses the last known Nodes and objects (lastknown.go). Before any step that would be harmful with one host fewer, it
 // observes all hosts again.
 //
 // # Locking

@@ -187,7 +187,7 @@ func (n NotApprovedError) Error() string {
 // not in it.
 func (e *Engine) Apply(ctx context.Context, approved plan.Plan) error {
 	ctx, cancel := context.WithCancel(ctx)
-	w := &work{Engine: e, agreed: consent(approved), fails: failures{}, done: map[string]int{}, gaveUp: gaveUp{}, told: newTold(),
+	w := &work{Engine: e, agreed: consent(approved), fails: failures{}, done: map[string]int{}, gaveUp: gaveUp{}, lastKnown: newLastKnown(),
 		steady: steady{}, wake: make(chan struct{}, 1), stages: len(approved.Stages)}
 	defer func() { cancel(); w.group.Wait() }()
 	return w.run(ctx)
@@ -274,7 +274,7 @@ func (f FailedError) Unwrap() error { return f.Err }
 func (f failures) note(about plan.About, err error) error {
 	key := about.Key()
 	f[key]++
-	if f[key] >= maxFailures || errors.Is(err, context.Canceled) || errors.Is(err, remote.ErrHeld) || errors.As(err, new(finalError)) {
+	if f[key] >= maxFailures || errors.Is(err, context.Canceled) || errors.Is(err, remote.ErrBlocked) || errors.As(err, new(finalError)) {
 		return FailedError{about, err}
 	}
 	return nil

@@ -19,7 +19,7 @@ type gaveUp map[model.HostID]error
 // take gives up on a host instead of ending the run, if no other host depends on it: a worker must not hold up the control plane. It
 // reports whether it did.
 func (g gaveUp) take(have model.Cluster, about plan.About, fatal error) bool {
-	if fatal == nil || have.IsCritical(about.Host) || errors.Is(fatal, context.Canceled) || errors.Is(fatal, remote.ErrHeld) {
+	if fatal == nil || have.IsCritical(about.Host) || errors.Is(fatal, context.Canceled) || errors.Is(fatal, remote.ErrBlocked) {
 		return false
 	}
 	if _, known := have.Hosts[about.Host]; !known {

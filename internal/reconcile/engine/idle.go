@@ -38,7 +38,7 @@ type Idle struct {
 // does not forward that. A second watch goes directly to an API server, to rule out causes other than the
 // load balancer.
 func (e *Engine) LeaveIdle(ctx context.Context, ob *observe.Observation, wait time.Duration) ([]Idle, error) {
-	if _, ok := door(ob); !ok {
+	if _, ok := probeHost(ob); !ok {
 		return nil, errors.New("no API server is reachable through the endpoint; run `quorate status` to see why")
 	}
 	config, err := ClientOf(ob, "quorate-doctor")
@@ -105,8 +105,8 @@ func leaveIdle(ctx context.Context, dial func(context.Context, string, string) (
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		said, _ := io.ReadAll(io.LimitReader(resp.Body, 512))
-		return Idle{Err: fmt.Errorf("a watch request returned %s: %s", resp.Status, strings.TrimSpace(string(said)))}
+		body, _ := io.ReadAll(io.LimitReader(resp.Body, 512))
+		return Idle{Err: fmt.Errorf("a watch request returned %s: %s", resp.Status, strings.TrimSpace(string(body)))}
 	}
 	begun := time.Now()
 	n, err := io.Copy(io.Discard, io.LimitReader(resp.Body, 1))

@@ -158,10 +158,10 @@ type lock struct {
 // keep holds the lock until ctx ends, and reacquires it if the connection breaks. It sends the result of the first attempt on first, and
 // calls lost if another process takes the lock later.
 func (l *lock) keep(ctx context.Context, first chan<- error, lost context.CancelCauseFunc) {
-	told := false
+	reported := false
 	tell := func(err error) {
-		if !told {
-			told = true
+		if !reported {
+			reported = true
 			first <- err
 		}
 	}
@@ -169,12 +169,12 @@ func (l *lock) keep(ctx context.Context, first chan<- error, lost context.Cancel
 	for ctx.Err() == nil {
 		err := l.hold(ctx, func() { tell(nil) })
 		held, taken := errors.AsType[Held](err)
-		if taken && held.By.Run != l.run && !told && time.Since(begun) < l.beat/2 {
+		if taken && held.By.Run != l.run && !reported && time.Since(begun) < l.beat/2 {
 			time.Sleep(l.beat / 20) // a run that was just killed releases it shortly
 			continue
 		}
 		if taken && held.By.Run != l.run {
-			if told {
+			if reported {
 				lost(LockLostError{held})
 			}
 			tell(held)
@@ -196,12 +196,12 @@ func (l *lock) hold(ctx context.Context, holding func()) error {
 	silence := fmt.Sprint(max(1, int((4 * l.beat).Seconds())))
 	go func() {
 		// Do not cancel the script: it exits when stdin closes, and then removes the info file.
-		said, err := host.Query(context.WithoutCancel(ctx), l.host, host.Script{What: "hold the lock", Text: lockScript,
+		reply, err := host.Query(context.WithoutCancel(ctx), l.host, host.Script{What: "hold the lock", Text: lockScript,
 			Args: []string{l.dir, l.info, silence}, Stdin: out, Stream: true})
 		out.CloseWithError(io.ErrClosedPipe)
 		if exit, is := errors.AsType[*host.ExitError](err); is && exit.Code == lockTaken {
 			held := Held{Host: model.HostID(l.host.Name())}
-			_ = json.Unmarshal([]byte(said.Text("holder")), &held.By) // on error, the holder is unknown
+			_ = json.Unmarshal([]byte(reply.Text("holder")), &held.By) // on error, the holder is unknown
 			err = held
 		}
 		end <- err

@@ -27,12 +27,12 @@ type Probing struct {
 	// start begins to send requests through a host's node-local load balancer.
 	start func(context.Context, *observe.Observation, model.HostID) (*traffic.Prober, error)
 
-	mu    sync.Mutex
-	busy  bool // start is running
-	ended bool
-	asks  *traffic.Prober
-	err   error // why it could not start
-	group sync.WaitGroup
+	mu       sync.Mutex
+	busy     bool // start is running
+	ended    bool
+	requests *traffic.Prober
+	err      error // why it could not start
+	group    sync.WaitGroup
 
 	begun         time.Time
 	took          time.Duration
@@ -59,9 +59,9 @@ func (e *Engine) Probe(ctx context.Context, ob *observe.Observation) (*Probing, 
 		p.begun = time.Now()
 		return e.startProbe(ctx, ob, at, traffic.Recorder(&p.reads, &p.writes))
 	}
-	if at, ok := door(ob); ok {
+	if at, ok := probeHost(ob); ok {
 		var err error
-		p.asks, err = p.start(ctx, ob, at)
+		p.requests, err = p.start(ctx, ob, at)
 		return p, err
 	}
 	e.seen = func(ob *observe.Observation) { p.saw(ctx, ob) }
@@ -72,17 +72,17 @@ func (e *Engine) Probe(ctx context.Context, ob *observe.Observation) (*Probing, 
 func (p *Probing) saw(ctx context.Context, ob *observe.Observation) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	at, ok := door(ob)
-	if !ok || p.busy || p.ended || p.asks != nil {
+	at, ok := probeHost(ob)
+	if !ok || p.busy || p.ended || p.requests != nil {
 		return
 	}
 	p.busy = true
 	ob = ob.Clone() // the engine goes on editing it
 	p.group.Go(func() {
-		asks, err := p.start(ctx, ob, at)
+		requests, err := p.start(ctx, ob, at)
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.busy, p.asks, p.err = false, asks, err
+		p.busy, p.requests, p.err = false, requests, err
 	})
 }
 
@@ -93,9 +93,9 @@ func (p *Probing) Stop(ctx context.Context) (traffic.Report, error) {
 	p.mu.Unlock()
 	p.group.Wait()
 	switch {
-	case p.asks != nil:
+	case p.requests != nil:
 		p.took = time.Since(p.begun)
-		return p.asks.Stop(ctx)
+		return p.requests.Stop(ctx)
 	case p.err != nil:
 		return traffic.Report{}, fmt.Errorf("%w: %w", ErrNeverQueried, p.err)
 	}
@@ -106,7 +106,7 @@ func (p *Probing) Stop(ctx context.Context) (traffic.Report, error) {
 func (p *Probing) Waits() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.asks == nil
+	return p.requests == nil
 }
 
 func (e *Engine) startProbe(ctx context.Context, ob *observe.Observation, at model.HostID,
@@ -140,12 +140,12 @@ func EndpointFrom(ob *observe.Observation, at model.HostID) string {
 	if have := ob.Have.Hosts[at]; end != "" && (!everywhere || !have.HasLocalLB()) {
 		return end // the host resolves the name itself
 	}
-	return net.JoinHostPort(layout.Loopback, doorPort(ob, at))
+	return net.JoinHostPort(layout.Loopback, probePort(ob, at))
 }
 
-// doorPort returns the port of a host's node-local load balancer: the endpoint's port or, until it listens there, the port that the
+// probePort returns the port of a host's node-local load balancer: the endpoint's port or, until it listens there, the port that the
 // kubelet still uses.
-func doorPort(ob *observe.Observation, at model.HostID) string {
+func probePort(ob *observe.Observation, at model.HostID) string {
 	port, f := fmt.Sprint(ob.Goal.File.EndpointPort()), ob.Facts[at]
 	open := func(port string) bool {
 		return slices.ContainsFunc(f.Listeners, func(l inspect.Listener) bool { return l.Port == port })
@@ -170,8 +170,8 @@ func knownAs(ob *observe.Observation) string {
 	return "kubernetes"
 }
 
-// door returns a host from which the API is reachable through the endpoint, preferably a worker.
-func door(ob *observe.Observation) (at model.HostID, ok bool) {
+// probeHost returns a host from which the API is reachable through the endpoint, preferably a worker.
+func probeHost(ob *observe.Observation) (at model.HostID, ok bool) {
 	if ob.Shared == nil {
 		return "", false
 	}
@@ -179,16 +179,16 @@ func door(ob *observe.Observation) (at model.HostID, ok bool) {
 	for _, id := range ob.Goal.IDs() {
 		h := ob.Have.Hosts[id]
 		worker := h.Roles.Has(model.Worker) && !h.Roles.Has(model.ControlPlane)
-		leads := h.HasLocalLB() && h.Backends.Or(model.HostSet{}).Any(serving) ||
+		routes := h.HasLocalLB() && h.Backends.Or(model.HostSet{}).Any(serving) ||
 			h.Roles.Node() && ob.Have.Reaches(id, model.Route{Kind: model.SharedAddress})
 		if f := ob.Goal.File; f != nil && slices.Contains([]string{spec.NoBalancer, spec.ExternalBalancer}, f.Spec.LoadBalancer.Kind) {
 			// quorate runs no load balancer here.
-			leads = slices.Contains(serving, id)
+			routes = slices.Contains(serving, id)
 		}
 		if ob.Goal.Base.Local() { // each node's clients take the route that its kubelet takes
-			leads = ob.Have.Reaches(id, h.Via.Or(model.Route{})) || leads
+			routes = ob.Have.Reaches(id, h.Via.Or(model.Route{})) || routes
 		}
-		if !h.Up() || !leads {
+		if !h.Up() || !routes {
 			continue
 		}
 		if !ok || worker {

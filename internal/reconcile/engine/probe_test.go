@@ -56,7 +56,7 @@ func TestProbeBeginsWithTheFirstWayIn(t *testing.T) {
 				t.Errorf("look %d: it was begun %d times, want %d", i, begun, at.want)
 			}
 		}
-		if p.asks == nil || p.err != nil {
+		if p.requests == nil || p.err != nil {
 			t.Errorf("it does not ask: %v", p.err)
 		}
 		never := &Probing{}
@@ -101,7 +101,7 @@ func TestProbeTakesThePortThatIsOpen(t *testing.T) {
 	ob.Goal.File = &spec.Cluster{Spec: spec.Spec{ControlPlaneEndpoint: "api.example.com:9443"}}
 	for want, open := range map[string][]inspect.Listener{"8443": {{Port: "8443"}}, "9443": {{Port: "8443"}, {Port: "9443"}}} {
 		ob.Facts = map[model.HostID]inspect.Facts{"w1": {Server: "https://api.example.com:8443", Listeners: open}}
-		if got := doorPort(ob, "w1"); got != want {
+		if got := probePort(ob, "w1"); got != want {
 			t.Errorf("%v: %s", open, got)
 		}
 	}

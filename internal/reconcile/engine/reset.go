@@ -125,5 +125,5 @@ func (e *Engine) markFirst(ctx context.Context, ob *observe.Observation, id mode
 		return fmt.Errorf("it has no marker file and could not be confirmed as part of this cluster: %s; nothing was changed on it; "+
 			"if it does belong to the cluster, run `kubeadm reset` on it", why)
 	}
-	return setup.MarkHost(ctx, e.env(ob, id), id)
+	return (setup.Mark{}).Do(ctx, e.env(ob, id))
 }

@@ -98,7 +98,7 @@ func (w *work) awaitsStart(ob *observe.Observation) bool {
 	return false
 }
 
-func (w *work) lookAgain(ctx context.Context) (*observe.Observation, error) {
+func (w *work) observeAgain(ctx context.Context) (*observe.Observation, error) {
 	if err := pause(ctx, steadyPause); err != nil {
 		return nil, err
 	}

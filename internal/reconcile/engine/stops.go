@@ -38,11 +38,11 @@ func (e *Engine) aim(s Target) {
 // cannot be completed.
 func (e *Engine) Targets(ctx context.Context, ob *observe.Observation) (stops []Target, first *observe.Observation, err error) {
 	last := Target{File: ob.Goal.File, Artifacts: ob.Goal.Artifacts}
-	way := way(ob)
-	for i, at := range way {
+	upgradePath := upgradePath(ob)
+	for i, at := range upgradePath {
 		s := last
-		if s.Target, s.Last = at, i == len(way)-1; !s.Last {
-			s.File, s.following = last.File.At(at), way[i+1].Kubernetes
+		if s.Target, s.Last = at, i == len(upgradePath)-1; !s.Last {
+			s.File, s.following = last.File.At(at), upgradePath[i+1].Kubernetes
 			if s.Artifacts.Versions, err = artifact.Resolve(at.Kubernetes, s.File.Spec.Artifacts.Versions); err != nil {
 				return nil, nil, err
 			}
@@ -51,7 +51,7 @@ func (e *Engine) Targets(ctx context.Context, ob *observe.Observation) (stops []
 		if len(ob.Versions(model.Etcd)) == 0 { // quorate does not manage etcd's version
 			s.Etcd = ""
 		}
-		if e.aim(s); len(way) > 1 {
+		if e.aim(s); len(upgradePath) > 1 {
 			if ob, err = e.eyes.QueryServers(ctx); err != nil {
 				return nil, nil, err
 			}
@@ -100,26 +100,27 @@ func (e *Engine) ApplyTargets(ctx context.Context, stops []Target, check func(*o
 	return nil
 }
 
-// way returns the upgrade path. It starts with the API servers' current version if some component is still on an older minor version.
-func way(ob *observe.Observation) []release.Target {
+// upgradePath returns the upgrade path. It starts with the API servers' current version if some component is still on an older minor
+// version.
+func upgradePath(ob *observe.Observation) []release.Target {
 	newest := func(v model.Component) string { return slices.MaxFunc(append(ob.Versions(v), ""), release.Compare) }
 	from, to := release.Target{Kubernetes: newest(model.APIServer), Etcd: newest(model.Etcd)}, ob.Goal.Artifacts.Versions
-	way := release.Path(from, release.Target{Kubernetes: to.Kubernetes, Etcd: to.Etcd}, ob.Goal.File.Spec.Upgrade.Through)
+	upgradePath := release.Path(from, release.Target{Kubernetes: to.Kubernetes, Etcd: to.Etcd}, ob.Goal.File.Spec.Upgrade.Through)
 	at := release.Minor(from.Kubernetes)
 	if to.Ahead != "" && at > 0 && at < release.Minor(to.Kubernetes) { // reach the emulated version first
-		way = append(way, way[len(way)-1])
+		upgradePath = append(upgradePath, upgradePath[len(upgradePath)-1])
 	}
 	if at >= release.Minor(to.Kubernetes) || release.Set(from.Kubernetes) == nil || release.Binary(from.Kubernetes) != from.Kubernetes {
-		return way
+		return upgradePath
 	}
 	for _, h := range ob.Have.Hosts {
 		for _, v := range []model.Component{model.APIServer, model.ControllerManager, model.Scheduler, model.Kubelet, model.KubeProxy} {
 			if is := release.Minor(h.Components[v].Version); is > 0 && is < at && h.LeftOut == "" {
-				return slices.Insert(way, 0, release.Target{Kubernetes: from.Kubernetes, Etcd: way[0].Etcd})
+				return slices.Insert(upgradePath, 0, release.Target{Kubernetes: from.Kubernetes, Etcd: upgradePath[0].Etcd})
 			}
 		}
 	}
-	return way
+	return upgradePath
 }
 
 // CombinedPlan combines the plans of all targets into one, for approval.

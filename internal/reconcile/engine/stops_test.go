@@ -25,7 +25,7 @@ func TestWayGoesOnWhereItWasCutShort(t *testing.T) {
 			h.Components[model.APIServer].Version, h.Components[model.Kubelet].Version = api, c.kubelet
 			ob.Have.Put(id, h)
 		}
-		if got := way(ob); got[0].Kubernetes != c.first || len(got) > 2 || got[len(got)-1].Kubernetes != "v1.35.4" {
+		if got := upgradePath(ob); got[0].Kubernetes != c.first || len(got) > 2 || got[len(got)-1].Kubernetes != "v1.35.4" {
 			t.Errorf("%v: %q", c, got)
 		}
 	}

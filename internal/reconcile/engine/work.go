@@ -26,24 +26,24 @@ import (
 // its stage.
 type work struct {
 	*Engine
-	agreed   agreement
-	fails    failures
-	done     map[string]int // how often each step has completed
-	active   []*running
-	stages   int                   // the number of stages in the approved plan
-	round    int                   // the number of batches started so far
-	looked   time.Time             // when all hosts were last observed
-	took     time.Duration         // the duration of the last partial observation
-	lost     time.Time             // when etcd lost quorum; zero while it has quorum
-	voteless map[model.HostID]bool // the hosts that were not voters when that was last known
-	gaveUp   gaveUp
-	told     told
-	steady   steady
-	waits    bool // the wait for late components has been announced
-	starts   int  // how often the end of the run was put off for a service that was starting
-	mu       sync.Mutex
-	group    sync.WaitGroup
-	wake     chan struct{} // some step's Do has returned
+	agreed    agreement
+	fails     failures
+	done      map[string]int // how often each step has completed
+	active    []*running
+	stages    int                   // the number of stages in the approved plan
+	round     int                   // the number of batches started so far
+	looked    time.Time             // when all hosts were last observed
+	took      time.Duration         // the duration of the last partial observation
+	lost      time.Time             // when etcd lost quorum; zero while it has quorum
+	voteless  map[model.HostID]bool // the hosts that were not voters when that was last known
+	gaveUp    gaveUp
+	lastKnown lastKnown
+	steady    steady
+	waits     bool // the wait for late components has been announced
+	starts    int  // how often the end of the run was put off for a service that was starting
+	mu        sync.Mutex
+	group     sync.WaitGroup
+	wake      chan struct{} // some step's Do has returned
 }
 
 func (w *work) run(ctx context.Context) error {
@@ -67,7 +67,7 @@ func (w *work) run(ctx context.Context) error {
 		switch idle := len(next.Steps) == 0 && len(w.active) == 0; {
 		case holds, idle && sees == atRest && w.awaitsStart(ob):
 			sees = allNow
-			ob, err = w.lookAgain(ctx)
+			ob, err = w.observeAgain(ctx)
 		case idle && sees == atRest:
 			return w.end(ob)
 		case idle:
@@ -103,14 +103,14 @@ func (w *work) takeIn(ctx context.Context, ob *observe.Observation) (*observe.Ob
 	if ob.Recovering() { // a recovery interrupts quorum on purpose
 		clear(w.steady)
 	}
-	w.told.keep(&ob.Have)
+	w.lastKnown.keep(&ob.Have)
 	if w.seen != nil {
 		w.seen(ob)
 	}
 	ob, err := w.settle(ctx, ob)
 	if err == nil {
 		w.gaveUp.leaveOut(&ob.Have)
-		w.told.keep(&ob.Have)
+		w.lastKnown.keep(&ob.Have)
 	}
 	return ob, err
 }

@@ -16,13 +16,13 @@ func etcdSpares(file *spec.Cluster) []string {
 	if !file.Spec.Origins().Cloned(model.Etcd) || file.Spec.Artifacts.Versions["etcd"] == "" {
 		return nil
 	}
-	return EtcdPrograms
+	return EtcdBinaries
 }
 
 // keepEtcdUnit adapts a host to an adopted etcd unit, whose binaries and certificates are cloned along with it.
 func (g *Goal) keepEtcdUnit(h *Host, seen HostTraits) {
 	h.Joins = h.Node.Etcd && seen.NewMember
-	maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return slices.Contains(EtcdPrograms, f.Name) })
+	maps.DeleteFunc(h.Binaries, func(_ string, f artifact.File) bool { return slices.Contains(EtcdBinaries, f.Name) })
 	h.Certs = slices.DeleteFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.EtcdServer || c.Name == pki.EtcdPeer })
 	for i, c := range h.Certs {
 		h.Certs[i].KeepOwner = c.Path == g.Layout.PKI.EtcdClient.Cert // the unit may use it as its own

@@ -27,7 +27,7 @@ func (g *Goal) ClonedUnits(id model.HostID) []model.Component {
 // UnitBinaries are the binaries that quorate installs in the directory of a saved unit's binary, because a backup has none.
 // nginx comes from the distribution.
 var UnitBinaries = [model.NumComponents][]string{
-	model.Etcd:              EtcdPrograms,
+	model.Etcd:              EtcdBinaries,
 	model.APIServer:         {"kube-apiserver", "kubectl"},
 	model.ControllerManager: {"kube-controller-manager"},
 	model.Scheduler:         {"kube-scheduler"},

@@ -106,8 +106,8 @@ func (g *Goal) CNIPlugins() []string {
 
 var cniPlugins = []string{"bridge", "loopback", "host-local", "portmap", "firewall", "ptp"}
 
-// EtcdPrograms are the binaries of an etcd release.
-var EtcdPrograms = []string{"etcd", "etcdctl", "etcdutl"}
+// EtcdBinaries are the binaries of an etcd release.
+var EtcdBinaries = []string{"etcd", "etcdctl", "etcdutl"}
 
 var runtime = []string{"containerd", "containerd-shim-runc-v2", "runc"}
 
@@ -116,7 +116,7 @@ func Needed(file *spec.Cluster, arch string) artifact.Needed {
 	if slices.Contains(file.Spec.CPUArchs(), arch) && !slices.ContainsFunc(file.Spec.Hosts, func(h spec.Host) bool {
 		return h.CPUArch() == arch && (h.Has(spec.RoleControlPlane) || h.Has(spec.RoleWorker))
 	}) { // such as an etcd-only member
-		return artifact.Needed{Binaries: EtcdPrograms}
+		return artifact.Needed{Binaries: EtcdBinaries}
 	}
 	if file.Spec.Origins().Cloned(model.Kubelet) {
 		return artifact.Needed{Binaries: unitSpares(file)}
@@ -150,7 +150,7 @@ func (g *Goal) binaries(in component.Inputs, built Built) map[string]artifact.Fi
 		put(g.Layout.Bin, artifact.Balancer)
 	}
 	if n.Etcd {
-		put(g.Layout.Bin, EtcdPrograms...)
+		put(g.Layout.Bin, EtcdBinaries...)
 	}
 	if n.ControlPlane {
 		put(g.Layout.Bin, "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")

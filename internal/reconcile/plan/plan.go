@@ -23,8 +23,8 @@ type About struct {
 	Exclusive string `json:"-"`
 	// ExtendsCA marks the only step that may run while an essential CA has expired.
 	ExtendsCA bool `json:"-"`
-	// ChangesObjects marks a step that changes Nodes, add-ons or quorate's records in the API. After a restore onto new hosts, it is not
-	// proposed until the lost hosts have been removed from them.
+	// ChangesObjects marks an ordinary step that changes Nodes, add-ons or quorate's records in the API. After a restore onto new hosts, it is
+	// not proposed until the lost hosts have been removed from them.
 	ChangesObjects bool `json:"-"`
 	// Limit is the timeout for the step's work.
 	Limit Limit `json:"-"`

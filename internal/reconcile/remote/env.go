@@ -84,7 +84,7 @@ var ErrNotYet = errors.New("not yet")
 
 var ErrNoKeys = errors.New("the cluster's keys could not be read from any control plane node")
 
-// ID returns the name of the step's host.
+// ID returns the name of the step's host. Host must not be nil.
 func (e Env) ID() model.HostID { return model.HostID(e.Host.Name()) }
 
 // Desired returns the desired state of a host.
@@ -110,5 +110,5 @@ type Draining struct {
 	Force bool
 }
 
-// ErrHeld means that the operator must act, and retrying does not help.
-var ErrHeld = errors.New("blocked")
+// ErrBlocked means that the operator must act, and retrying does not help.
+var ErrBlocked = errors.New("blocked")

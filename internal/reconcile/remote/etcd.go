@@ -50,7 +50,7 @@ func Leader(ctx context.Context, e Env, c *etcd.Client) (model.HostID, error) {
 	return "", errors.New("etcd currently has no leader")
 }
 
-// DrainVoter does so if the host has a voter, and another one remains.
+// DrainVoter moves leadership and the API servers' connections away from a host's member, if it is a voter and another one remains.
 func DrainVoter(ctx context.Context, e Env, id model.HostID) (restore func()) {
 	if !precond.Votes(e.Have.Hosts[id]) || len(StayingVoters(e, id)) == 0 {
 		return func() {}

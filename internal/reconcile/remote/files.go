@@ -58,8 +58,6 @@ func Absent(ctx context.Context, h host.Runner, paths []string) ([]string, error
 	return lists.Where(paths, func(p string) bool { return slices.Contains(lines, p) }), err
 }
 
-// The files that a new host of an adopted cluster needs, beyond those from quorate, are determined before anything is written to it.
-
 // The limits on what is copied from another host: configuration, not data.
 const (
 	MaxConfigFiles = 64
@@ -79,7 +77,7 @@ func Gather(ctx context.Context, from host.Runner, paths []string) (found map[st
 	return tree.Files, Directories(tree), nil
 }
 
-// Directories returns the directories of a tree in the form that furnish takes.
+// Directories returns the directories of a tree in the form that CreateUsersAndDirs takes.
 func Directories(tree backup.Tree) map[string]host.File {
 	out := map[string]host.File{}
 	for p, d := range tree.Dirs {

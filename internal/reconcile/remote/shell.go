@@ -13,7 +13,7 @@ func Sh(ctx context.Context, e Env, name, script string, args ...string) (string
 	return ShDetached(ctx, e, name, "", script, args...)
 }
 
-// ShDetached is sh in a transient unit, which keeps running if the connection breaks.
+// ShDetached is Sh in a transient unit, which keeps running if the connection breaks.
 func ShDetached(ctx context.Context, e Env, name, unit, script string, args ...string) (string, error) {
 	return host.Output(ctx, e.Host, host.Script{What: name, Text: "set -eu\n" + script, Args: args, Unit: unit})
 }

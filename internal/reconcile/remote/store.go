@@ -106,16 +106,16 @@ func (e Env) findSources(ctx context.Context, lacks []transfer.File) {
 	lacks = slices.DeleteFunc(slices.Clone(lacks), e.Depot.Held)
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	asked := 0
+	queried := 0
 	for _, id := range e.Have.Critical() {
 		h := e.Have.Hosts[id]
-		if asked == 2 || len(lacks) == 0 || e.On == nil {
+		if queried == 2 || len(lacks) == 0 || e.On == nil {
 			return
 		}
 		if string(id) == e.Host.Name() || !h.Up() || h.Binaries.Or("") == "" || e.On(id) == nil {
 			continue
 		}
-		asked++
+		queried++
 		args := lists.Map(lacks, func(f transfer.File) string { return strings.TrimPrefix(f.At, e.Goal.Layout.Own.Store+"/") })
 		out, err := host.Output(ctx, e.On(id), host.Script{What: "list its binaries", Text: e.Goal.Layout.Script(holdScript), Args: args})
 		if err != nil {

@@ -28,7 +28,7 @@ var changes = []struct {
 	workers, w string
 	pods       bool // etcd and the API server are static pods
 	recovered  bool // onto cp1; the others come back with the superseded cluster's data
-	was, ways  steptest.Ways
+	was, ways  steptest.Routing
 }{
 	{"create", "", "cp1 cp2 cp3", "", "w1 w2", false, false, "", ""},
 	{"create 1", "", "cp1", "", "w1", false, false, "", ""},
@@ -97,7 +97,7 @@ var changes = []struct {
 	{"to nginx", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1", "w1", false, false, steptest.Builtin, ""},
 }
 
-func start(ways steptest.Ways, cps, workers string, w model.Cluster) model.Cluster {
+func start(ways steptest.Routing, cps, workers string, w model.Cluster) model.Cluster {
 	if cps == "" {
 		return fresh(w, nothing())
 	}

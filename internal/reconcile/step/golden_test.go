@@ -17,12 +17,12 @@ type scene struct {
 	name, made, file string
 	then             []string
 	risk             plan.Risk
-	was, ways        steptest.Ways // the routes of made, and of file
-	pods             bool          // etcd and the API server are static pods
-	adopted          bool          // made is an adopted kubeadm cluster
-	batch            int           // workers that are drained at a time
-	handmade         bool          // made has hand-written units
-	backups          bool          // the file turns on the timer, complete backups and history
+	was, ways        steptest.Routing // the routes of made, and of file
+	pods             bool             // etcd and the API server are static pods
+	adopted          bool             // made is an adopted kubeadm cluster
+	batch            int              // workers that are drained at a time
+	handmade         bool             // made has hand-written units
+	backups          bool             // the file turns on the timer, complete backups and history
 }
 
 var scenes = []scene{

@@ -17,7 +17,7 @@ import (
 type moveCase struct {
 	name, cps, moved string
 	layout           func(have, want *model.Cluster) // adapts the states to an adopted cluster's
-	ways             steptest.Ways
+	ways             steptest.Routing
 	risk             plan.Risk
 	both             bool // they still have their previous addresses
 	adopted          bool

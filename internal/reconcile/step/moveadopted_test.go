@@ -42,7 +42,7 @@ func withEtcdUnit(have, want *model.Cluster) {
 		}
 	}
 	if !waiting(have) {
-		have.Addons["kubeadm"] = model.Valid("lacks the current etcd members")
+		have.Addons["kubeadm"] = model.Valid(model.Older).Because("lacks the current etcd members")
 	}
 	listPrevious(have)
 }

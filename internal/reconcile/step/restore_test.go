@@ -15,7 +15,7 @@ import (
 // A disaster is the loss of the control plane node cp9, and a restore onto the new hosts cps.
 type disaster struct {
 	name, cps, workers string
-	ways               steptest.Ways
+	ways               steptest.Routing
 	unpacked           bool // the keys were put on cp1 by hand
 	external           bool // etcd runs on the new host etcd1
 	units              bool // it is an adopted cluster of hand-written units

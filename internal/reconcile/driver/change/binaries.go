@@ -53,7 +53,7 @@ func ReplaceBinary(ctx context.Context, e remote.Env, r Request, v model.Compone
 	}
 	if path.Base(unit.Binary()) != v.String() {
 		return fmt.Errorf("%w: %s starts %s; change it to start %s directly, then apply again",
-			remote.ErrHeld, e.Goal.Layout.Service(v), unit.Binary(), v)
+			remote.ErrBlocked, e.Goal.Layout.Service(v), unit.Binary(), v)
 	}
 	if unit.Flags().Has(service.PauseFlag) {
 		edited, err := unit.Set(service.PauseFlag)

@@ -21,12 +21,12 @@ func assignPodCIDR(ctx context.Context, e remote.Env, pair clone.Pair, found map
 		if !strings.HasPrefix(p, at) {
 			continue
 		}
-		byHand, shares := clone.PodNetwork(f.Text)
+		byHand, cidrs := clone.PodNetwork(f.Text)
 		switch {
 		case !byHand:
 			delete(found, p)
 			continue
-		case len(shares) == 0:
+		case len(cidrs) == 0:
 			continue
 		case has[p] != nil: // copied by an interrupted attempt
 			f.Text = has[p]
@@ -34,12 +34,12 @@ func assignPodCIDR(ctx context.Context, e remote.Env, pair clone.Pair, found map
 			continue
 		}
 		taken, nth := podCIDRs(ctx, e, at, e.ID())
-		for _, share := range shares {
-			own, err := pair.PodCIDR(share, e.Goal.File.Spec.Network.PodCIDR, taken, nth)
+		for _, cidr := range cidrs {
+			own, err := pair.PodCIDR(cidr, e.Goal.File.Spec.Network.PodCIDR, taken, nth)
 			if err != nil {
 				return host.Errorf(pair.From.Name, "%s: %w; create the file for %s manually, then apply again", p, err, e.ID())
 			}
-			f.Text = clone.WithPodCIDR(f.Text, share, own)
+			f.Text = clone.WithPodCIDR(f.Text, cidr, own)
 			found[p] = f
 			e.Say("%s: its pod CIDR is %s; if your network needs routes to it on other hosts, you must add them", e.ID(), own)
 		}
@@ -71,8 +71,8 @@ func podCIDRs(ctx context.Context, e remote.Env, dir string, of model.HostID) (t
 		has := false
 		for _, part := range a.Names() {
 			text, _ := a.Part(part)
-			if _, shares := clone.PodNetwork(text); len(shares) > 0 {
-				taken, has = append(taken, shares...), true
+			if _, cidrs := clone.PodNetwork(text); len(cidrs) > 0 {
+				taken, has = append(taken, cidrs...), true
 			}
 		}
 		if !has && !h.Origin.Found() && id < of {

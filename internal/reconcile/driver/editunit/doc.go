@@ -1,2 +1,2 @@
-// Package editunit changes hand-written systemd units, and clones them for new hosts. withFlags in flags.go has every flag that it edits.
+// Package editunit changes hand-written systemd units, and clones them for new hosts.
 package editunit

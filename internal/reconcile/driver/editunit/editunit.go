@@ -12,7 +12,7 @@ import (
 
 const enableClone = `systemctl daemon-reload; [ "$(systemctl is-enabled "$1")" != disabled ] || systemctl enable -q "$1"`
 
-// Apply changes only the binary of an existing component, and the lists of hosts in its files. On a new host, it clones the
+// Apply changes only the binary of an existing component, its lists of servers, and the flags for a rotation. On a new host, it clones the
 // component. It then starts, restarts or reloads it.
 func Apply(ctx context.Context, e remote.Env, r change.Request) error {
 	have := e.Have.Hosts[e.ID()]

@@ -18,7 +18,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// editFlags updates the lists of hosts in a component's unit.
+// editFlags applies withFlags to a component's unit.
 func editFlags(ctx context.Context, e remote.Env, r change.Request, v model.Component) error {
 	u, err := remote.ReadUnit(ctx, e.Host, e.Goal.Layout.Service(v), v)
 	if err != nil {
@@ -35,7 +35,8 @@ func editFlags(ctx context.Context, e remote.Env, r change.Request, v model.Comp
 	return err
 }
 
-// withFlags returns the unit with the desired hosts in its flags, and with the flags that a rotation needs.
+// withFlags returns the unit with the desired hosts in its flags, and with the flags that a rotation needs. It applies to every clone, but
+// to an existing unit only in the cases in which Apply calls editFlags.
 func withFlags(ctx context.Context, e remote.Env, r change.Request, v model.Component, u edit.Unit) (edit.Unit, error) {
 	switch v {
 	case model.APIServer:

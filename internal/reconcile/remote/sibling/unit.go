@@ -40,7 +40,7 @@ func source(e remote.Env, v model.Component) (model.HostID, host.Host, error) {
 		}
 	}
 	if beingRestored(e) {
-		return "", nil, fmt.Errorf("%w: the unit of %s is installed from the backup: run the same restore command again", remote.ErrHeld, v)
+		return "", nil, fmt.Errorf("%w: the unit of %s is installed from the backup: run the same restore command again", remote.ErrBlocked, v)
 	}
 	return "", nil, fmt.Errorf("%s is cloned from another host that runs it, and none responds: bring one back, then apply again", v)
 }

@@ -79,7 +79,7 @@ func patchedCoreDNS(ctx context.Context, e remote.Env, of component.Inputs) (com
 	return of, err
 }
 
-// ProxyRule restarts existing kube-proxy pods so that they load their new configuration, which kubeadm does not do. If they are to
+// restartProxies restarts existing kube-proxy pods so that they load their new configuration, which kubeadm does not do. If they are to
 // use a different server, RestartProxy restarts them one by one instead.
 func (s Addon) restartProxies(ctx context.Context, e remote.Env) error {
 	if s.Name != addon.AddonKubeProxy || e.Have.Addons[s.Name].Or(model.Installed{}).Digest == "" ||

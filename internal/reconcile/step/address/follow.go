@@ -15,7 +15,7 @@ import (
 )
 
 // FollowMove gives an adopted host the new addresses of other hosts, in its hosts file and in the configuration of its API clients. Its
-// lists of etcd members and API servers are left to the step Run.
+// lists of etcd members and API servers are left to run.Step.
 type FollowMove struct {
 	precond.Host
 	failed string // see model.Host.SearchFailed

@@ -19,9 +19,9 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// reissuedAsFound reports whether a certificate is reissued with its own names and lifetime. The client certificate for an adopted etcd
+// reissuedUnchanged reports whether a certificate is reissued with its own names and lifetime. The client certificate for an adopted etcd
 // unit keeps its lifetime in a rotation, because kubeadm does not renew it.
-func reissuedAsFound(e remote.Env, c pki.Cert) bool {
+func reissuedUnchanged(e remote.Env, c pki.Cert) bool {
 	return c.OnlyEnd || c.KeepOwner && e.Shared.Replaced(e.Files[c.Path])
 }
 
@@ -30,7 +30,7 @@ func reissuedAsFound(e remote.Env, c pki.Cert) bool {
 func adoptedCerts(e remote.Env, h *goal.Host) map[string]string {
 	certs := map[string]string{}
 	for _, c := range h.Certs {
-		if reissuedAsFound(e, c) {
+		if reissuedUnchanged(e, c) {
 			certs[c.Path] = c.KeyPath
 		}
 	}
@@ -62,7 +62,7 @@ func checkWorkerCerts(keys pki.Shared, h *goal.Host, found map[string]clone.File
 		own := slices.Contains([]string{"system:node:" + h.Node.Name, "system:kube-proxy"}, c.Subject.CommonName)
 		if !own || slices.ContainsFunc(c.Subject.Organization, func(group string) bool { return slices.Contains(admins, group) }) {
 			return fmt.Errorf("%w: %s on %s is from a CA that was dropped, and is not a certificate of that node or of kube-proxy (%q); "+
-				"replace it with one from the current CA, then apply again", remote.ErrHeld, at, h.Node.Name, c.Subject)
+				"replace it with one from the current CA, then apply again", remote.ErrBlocked, at, h.Node.Name, c.Subject)
 		}
 	}
 	return nil
@@ -77,7 +77,7 @@ func reissueEtcdClients(ctx context.Context, e remote.Env, h *goal.Host) error {
 	ca, at := e.Shared.EtcdCA, e.Goal.Layout.PKI
 	switches := slices.ContainsFunc(h.Certs, func(c pki.Cert) bool {
 		is, _ := pki.First(e.Files[c.Path]) // Replaced accepts nil
-		return reissuedAsFound(e, c) && ca.Replaced(is)
+		return reissuedUnchanged(e, c) && ca.Replaced(is)
 	})
 	if !switches || !h.Node.ControlPlane && !h.Node.Etcd {
 		return nil

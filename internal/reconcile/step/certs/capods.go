@@ -52,7 +52,7 @@ func (r CARotation) restartPods(ctx context.Context, e remote.Env) error {
 		case roll.evicted > evicted:
 			evicted, progress = roll.evicted, time.Now()
 		case time.Since(progress) > patience:
-			return fmt.Errorf("%w: not all pods have restarted, because %s; resolve that, then rotate again", remote.ErrHeld, waits)
+			return fmt.Errorf("%w: not all pods have restarted, because %s; resolve that, then rotate again", remote.ErrBlocked, waits)
 		}
 		if !wait.Sleep(ctx, max(time.Second, 5*took)) {
 			return fmt.Errorf("%s: %w", waits, context.Cause(ctx))
@@ -84,7 +84,7 @@ func (r *podRoll) advance(ctx context.Context, pods []kubeapi.CAReader) (waits s
 		return "the controller manager has not published it in the namespace " + early[0].Namespace, nil
 	}
 	if len(stay) > 0 && !r.SkipPods {
-		return "", fmt.Errorf("%w: these pods may not trust the new CA: %s; re-create them, or rotate again with --skip-pods", remote.ErrHeld,
+		return "", fmt.Errorf("%w: these pods may not trust the new CA: %s; re-create them, or rotate again with --skip-pods", remote.ErrBlocked,
 			PodNames(stay, 10))
 	}
 	ready := map[string]int{}

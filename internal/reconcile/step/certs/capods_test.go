@@ -35,7 +35,7 @@ func TestPodsRestartOneOfEachWorkloadAtATime(t *testing.T) {
 	var got evictions
 	roll := podRoll{CARotation: CARotation{RestartPods: true}, api: &got, ready: map[string]int{},
 		env: remote.Env{Have: have, Say: func(string, ...any) {}}}
-	if _, err := roll.advance(t.Context(), []kubeapi.CAReader{a1, bare}); !errors.Is(err, remote.ErrHeld) || len(got) > 0 {
+	if _, err := roll.advance(t.Context(), []kubeapi.CAReader{a1, bare}); !errors.Is(err, remote.ErrBlocked) || len(got) > 0 {
 		t.Fatalf("with a pod that has no controller: %v, evicted %v", err, got)
 	}
 	roll.SkipPods = true

@@ -94,7 +94,7 @@ func (s Issue) issue(ctx context.Context, e remote.Env, h *goal.Host) error {
 	now := time.Now()
 	var files []host.File
 	for _, c := range h.Certs {
-		if reissuedAsFound(e, c) {
+		if reissuedUnchanged(e, c) {
 			continue
 		}
 		ca, err := e.Shared.Signer(c.Issuer)

@@ -58,7 +58,7 @@ func (s PointAdmin) Do(ctx context.Context, e remote.Env) error {
 	return nil
 }
 
-// AdminRule proposes PointAdmin. A missing admin.conf is left to the step Certs.
+// AdminRule proposes PointAdmin. A missing admin.conf is left to certs.Issue.
 func AdminRule(have *model.Host, at precond.Host, _ model.Cluster) []plan.Step {
 	if have.AdminServer.Is("") || !model.Differs(have.AdminServer, at.Want.AdminServer) {
 		return nil

@@ -66,7 +66,7 @@ func checkEtcdutl(ctx context.Context, h host.Host, at layout.Layout) error {
 // etcdBinaries returns quorate's own etcd binaries for the step's host.
 func etcdBinaries(e remote.Env) []artifact.File {
 	return lists.Where(e.Goal.Host(e.ID()).Built.Binaries, func(f artifact.File) bool {
-		return slices.Contains(goal.EtcdPrograms, f.Name)
+		return slices.Contains(goal.EtcdBinaries, f.Name)
 	})
 }
 

@@ -77,19 +77,19 @@ func (s RemoveMember) Do(ctx context.Context, e remote.Env) error {
 	if err != nil {
 		return err
 	}
-	keeper := at
+	snapshotHost := at
 	if voters := remote.StayingVoters(e, s.ID); len(voters) > 0 {
-		keeper = voters[0] // not on a host that is being removed
+		snapshotHost = voters[0] // not on a host that is being removed
 	}
-	h := e.On(keeper)
+	h := e.On(snapshotHost)
 	if h == nil {
-		return fmt.Errorf("save a snapshot first: %s, the etcd leader, is not connected", keeper)
+		return fmt.Errorf("save a snapshot first: %s, the etcd leader, is not connected", snapshotHost)
 	}
 	snap, err := etcd.SaveSnapshot(ctx, h, e.Goal.Layout)
 	if err != nil {
 		return err
 	}
-	e.Say("%s: snapshot %s (%s)", keeper, snap.Path, snap)
+	e.Say("%s: snapshot %s (%s)", snapshotHost, snap.Path, snap)
 	if e.Have.Hosts[s.ID].Etcd.Healthy.Is(true) && s.Want.Roles == 0 {
 		staying := lists.Where(drain.Balancers(e.Have, "", e.Goal.Layout, e.On), func(b drain.Balancer) bool {
 			return precond.Stays(e.Have.Hosts[model.HostID(b.Name())])

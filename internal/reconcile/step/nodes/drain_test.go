@@ -24,7 +24,7 @@ func TestDrainWaitsForAReadyWorker(t *testing.T) {
 	}{
 		"only a control plane node is Ready": {node(model.ControlPlane, true), inTime, 1, remote.ErrNotYet},
 		"the other Ready worker leaves too":  {node(0, true), inTime, 1, remote.ErrNotYet},
-		"time is up":                         {node(0, true), remote.Draining{}, 1, remote.ErrHeld},
+		"time is up":                         {node(0, true), remote.Draining{}, 1, remote.ErrBlocked},
 		"forced":                             {node(0, true), remote.Draining{Force: true}, 1, nil},
 		"no pods":                            {node(0, true), inTime, 0, nil},
 		"another has become Ready":           {node(model.Worker, false), inTime, 1, nil},

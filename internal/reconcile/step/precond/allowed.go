@@ -23,13 +23,13 @@ func refusedVersions(c model.Cluster, have, want *model.Host) string {
 			key = "kubernetes.version"
 		}
 		todo := "set " + key + " to the running version"
-		if shall := want.Components[v].Version; release.Binary(shall) != shall {
+		if desired := want.Components[v].Version; release.Binary(desired) != desired {
 			todo += " and remove upgrade.emulate"
 		}
-		said := fmt.Sprintf("it runs %s %s, but the file specifies %s: %s; %s, then try again", product(v),
+		message := fmt.Sprintf("it runs %s %s, but the file specifies %s: %s; %s, then try again", product(v),
 			have.Components[v].Version, want.Components[v].Version, why, todo)
 		if why != "" {
-			says = lists.Add(says, said)
+			says = lists.Add(says, message)
 		}
 	}
 	return strings.Join(says, "; ")
@@ -38,16 +38,16 @@ func refusedVersions(c model.Cluster, have, want *model.Host) string {
 // refusedVersion checks the version change of one component. apply splits a longer upgrade into intermediate versions. A kubelet may skip
 // minor versions, because its node is drained.
 func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) string {
-	is, shall, back := have.Components[v].Version, want.Components[v].Version, RollsBack(have, want, v)
+	is, desired, back := have.Components[v].Version, want.Components[v].Version, RollsBack(have, want, v)
 	switch {
-	case !ChangesMinor(have, want, v), back && wayBack(c, have, want, v):
+	case !ChangesMinor(have, want, v), back && canRollBack(c, have, want, v):
 	case back && v == model.Etcd:
 		return "quorate does not roll back to an older minor version once all members are upgraded"
 	case back && v == model.Containerd:
 		return "quorate does not roll back to an older minor version, which may be unable to read what this one has stored"
 	case back:
 		return "quorate does not roll back to an older minor version once all API servers are upgraded"
-	case (v == model.Etcd || v == model.APIServer) && !nextMinor(is, shall):
+	case (v == model.Etcd || v == model.APIServer) && !nextMinor(is, desired):
 		return "a restart can advance only one minor version"
 	case v == model.Etcd && release.EtcdLeaves(is) == "":
 		return "quorate does not know the upgrade path from that minor version to the next"
@@ -62,24 +62,24 @@ func RollsBack(have, want *model.Host, v model.Component) bool {
 	return ChangesMinor(have, want, v) && release.Compare(want.Components[v].Version, have.Components[v].Version) < 0
 }
 
-// wayBack reports whether a control plane component may roll back to the previous minor version. While another API server or etcd member
-// still runs that version, all stored data is compatible with it. A single one may roll back while it is not serving and nothing else has
-// been upgraded after it.
-func wayBack(c model.Cluster, have, want *model.Host, v model.Component) bool {
-	shall := want.Components[v].Version
+// canRollBack reports whether a control plane component may roll back to the previous minor version. While another API server or etcd
+// member still runs that version, all stored data is compatible with it. A single one may roll back while it is not serving and nothing
+// else has been upgraded after it.
+func canRollBack(c model.Cluster, have, want *model.Host, v model.Component) bool {
+	desired := want.Components[v].Version
 	mixed := func(of model.Component) bool {
-		_, is := Anyone(c, func(h model.Host) bool { return SameMinor(h.Components[of].Version, shall) })
+		_, is := Anyone(c, func(h model.Host) bool { return SameMinor(h.Components[of].Version, desired) })
 		return is
 	}
 	switch {
-	case !nextMinor(shall, have.Components[v].Version):
+	case !nextMinor(desired, have.Components[v].Version):
 	case v == model.Etcd:
 		others := slices.ContainsFunc(c.Critical(), func(id model.HostID) bool {
 			return c.Hosts[id].Roles.Has(model.EtcdHost) && c.Hosts[id] != *have
 		})
 		return mixed(v) || !others && !have.Runs(v)
 	case v == model.APIServer || v == model.ControllerManager || v == model.Scheduler:
-		return mixed(model.APIServer) || have.Ready.Is(false) && SameMinor(have.Components[model.ControllerManager].Version, shall)
+		return mixed(model.APIServer) || have.Ready.Is(false) && SameMinor(have.Components[model.ControllerManager].Version, desired)
 	}
 	return false
 }

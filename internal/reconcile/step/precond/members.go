@@ -10,9 +10,9 @@ import (
 
 // BalancedReady requires that an API server's load balancer routes to at least one healthy etcd voter. The load balancer itself decides
 // when to use the other members.
-func BalancedReady(c model.Cluster, h model.Host, way model.Route) error {
-	members := way.Backends
-	if way.Kind == model.LocalBalancer {
+func BalancedReady(c model.Cluster, h model.Host, route model.Route) error {
+	members := route.Backends
+	if route.Kind == model.LocalBalancer {
 		switch {
 		case !h.HasLocalLB():
 			return errors.New("its etcd load balancer is not running yet")

@@ -52,11 +52,11 @@ func (o Host) EndpointWorks(c model.Cluster) error {
 		}
 		return NamesServed(c, model.SetOf(serving...), serving)
 	}
-	leads := h.Backends.Or(model.HostSet{})
-	if !h.HasLocalLB() || !leads.Any(serving) {
+	backends := h.Backends.Or(model.HostSet{})
+	if !h.HasLocalLB() || !backends.Any(serving) {
 		return errors.New("its node-local load balancer, which the endpoint resolves to, has no responding API server yet")
 	}
-	return NamesServed(c, leads, serving)
+	return NamesServed(c, backends, serving)
 }
 
 // NamesServed requires that the serving backends have a certificate for the endpoint's name, since clients reject any other.
@@ -184,30 +184,30 @@ func Follows(h, want *model.Host) bool {
 // While no API server responds, which may be temporary, this cannot be verified.
 func (o Host) NameReady(c model.Cluster) error {
 	h := c.Hosts[o.ID]
-	toDoor := WantsLocalLB(o.Want) && o.Repoints(c, &h)
-	fromDoor := !WantsLocalLB(o.Want) && h.HasLocalLB()
+	toLocalLB := WantsLocalLB(o.Want) && o.Repoints(c, &h)
+	fromLocalLB := !WantsLocalLB(o.Want) && h.HasLocalLB()
 	toShared := o.Want.NameResolvesTo.Is(model.SharedAddress) && !h.NameResolvesTo.Is(model.SharedAddress)
 	switch {
-	case !h.Runs(model.Kubelet) || !toDoor && !fromDoor && !toShared: // the name is not in use yet, or does not change
+	case !h.Runs(model.Kubelet) || !toLocalLB && !fromLocalLB && !toShared: // the name is not in use yet, or does not change
 		return nil
 	case len(c.Serving()) == 0:
 		return NoAPI(c, " to test the endpoint's new route with")
-	case toDoor:
+	case toLocalLB:
 		return errors.New("its node-local load balancer is not running yet")
 	}
-	way := o.Want.Via.Or(model.Route{})
-	if way.Kind == model.OwnServer { // the name is for users and other clients on the host
+	route := o.Want.Via.Or(model.Route{})
+	if route.Kind == model.OwnServer { // the name is for users and other clients on the host
 		if !HasSharedLB(c) || o.Want.EndpointUp.Is(true) {
 			return nil
 		}
-		way = model.Route{Kind: model.SharedAddress}
+		route = model.Route{Kind: model.SharedAddress}
 	}
 	if id, runs := Anyone(c, func(h model.Host) bool { return h.Roles.Has(model.LoadBalancerHost) && h.HasLocalLB() }); runs &&
-		way.Kind == model.SharedAddress {
+		route.Kind == model.SharedAddress {
 		return fmt.Errorf("%s still runs quorate-lb instead of HAProxy", id)
 	}
-	if !c.Reaches(o.ID, way) {
-		return fmt.Errorf("no API server is reachable over the endpoint's new route (%s)", way)
+	if !c.Reaches(o.ID, route) {
+		return fmt.Errorf("no API server is reachable over the endpoint's new route (%s)", route)
 	}
 	return nil
 }

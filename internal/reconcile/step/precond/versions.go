@@ -9,8 +9,8 @@ import (
 
 // Changes reports whether an installed component is to change its version.
 func Changes(have, want *model.Host, v model.Component) bool {
-	is, shall := have.Components[v].Version, want.Components[v].Version
-	return is != "" && shall != "" && is != shall
+	is, desired := have.Components[v].Version, want.Components[v].Version
+	return is != "" && desired != "" && is != desired
 }
 
 func ChangesMinor(have, want *model.Host, v model.Component) bool {
@@ -40,7 +40,7 @@ func ChangesKubelet(have, want *model.Host) bool {
 func SameMinor(a, b string) bool { return release.Series(a) == release.Series(b) }
 
 // nextMinor reports whether shall is exactly one minor version after is.
-func nextMinor(is, shall string) bool { return release.Minor(shall) == release.Minor(is)+1 }
+func nextMinor(is, desired string) bool { return release.Minor(desired) == release.Minor(is)+1 }
 
 // AllMembersServe requires that every etcd member is a healthy voter, before one restarts with a different version.
 func AllMembersServe(c model.Cluster) error {

@@ -53,7 +53,7 @@ func TestRecoveryFromATornDatabase(t *testing.T) {
 // A binary that does not run is named. Otherwise the data would be called damaged, or be recovered without its write-ahead log.
 func TestRecoveryWithABrokenBinary(t *testing.T) {
 	t.Parallel()
-	for _, name := range goal.EtcdPrograms {
+	for _, name := range goal.EtcdBinaries {
 		dir := withEtcd(t)
 		testenv.Check(t, os.Remove(filepath.Join(dir, name)))
 		testenv.WriteFile(t, filepath.Join(dir, name), "#!/bin/sh\nexit 139", 0o755)
@@ -66,7 +66,7 @@ func TestRecoveryWithABrokenBinary(t *testing.T) {
 // withEtcd returns a directory with links to etcd's binaries.
 func withEtcd(t *testing.T) string {
 	dir := t.TempDir()
-	for _, name := range goal.EtcdPrograms {
+	for _, name := range goal.EtcdBinaries {
 		testenv.Check(t, os.Symlink(artifacttest.Binary(t, artifacttest.Versions(t), name), filepath.Join(dir, name)))
 	}
 	return dir

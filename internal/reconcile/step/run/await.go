@@ -27,7 +27,7 @@ func (s Step) Await(ctx context.Context, e remote.Env) {
 			started = append(started, watched[v])
 		}
 	}
-	await := func() { _ = service.Await(ctx, e.Host, e.Goal.Layout, started, awaitTime) } // a host that is lost is seen by the look
+	await := func() { _ = service.Await(ctx, e.Host, e.Goal.Layout, started, awaitTime) } // the next observation notices a lost host
 	if t, found := s.receiving(ctx, e); found {
 		follow(ctx, e, t, await)
 		return

@@ -2,7 +2,7 @@ package run
 
 import "quorate.dev/quorate/internal/model"
 
-// traits describes one component for the step Run and the rules: its preconditions, its effects on the model, and the cost of restarting
+// traits describes one component for Step and the rules: its preconditions, its effects on the model, and the cost of restarting
 // it. Unset fields have no effect. Each component's entry is in its own file.
 type traits struct {
 	group       group
@@ -10,7 +10,7 @@ type traits struct {
 	vital       bool // the cluster relies on it, so it restarts on one host at a time
 	uncertified bool // it needs none of the host's certificates
 	stays       bool // on a host that is being removed, it runs until the cleanup
-	reloads     bool // it reloads changes without a restart, unless turns says otherwise
+	reloads     bool // it reloads changes without a restart, unless mustRestart says otherwise
 
 	// ready is its precondition for starting or changing.
 	ready func(Step, model.Cluster, model.Host) error

@@ -34,6 +34,32 @@ type Step struct {
 	kubelet model.Known[string]
 }
 
+// New returns the step for some components, given the host's current state.
+func New(o precond.Host, c model.Cluster, have *model.Host, set []model.Component) Step {
+	s := Step{Host: o, Set: set, verb: verbOf(have, o.Want, set), why: why(have, o.Want, set), rolls: rolls(have, o.Want, set),
+		moves: moves(have, o.Want, set), pods: restartingPods(have, o.Want, set), kubelet: have.Components[model.Kubelet].Running}
+	beginsUpgrade := func(v model.Component) bool { return precond.BeginsUpgrade(c, have, o.Want, v) }
+	if slices.ContainsFunc(set, beginsUpgrade) && !c.Origins.EtcdUnmanaged() {
+		s.saves, s.why = true, s.why+"; an etcd snapshot is saved first"
+	}
+	if v := set[0]; c.Origins.Cloned(v) && IsController(v) && precond.Changes(have, o.Want, v) {
+		s.rolls = true // they have no stamp that would keep all from restarting at once
+	}
+	if o.EndsRollback(c, have, set[0]) {
+		s.why += "; rollback is not possible after this"
+	}
+	switch {
+	case len(s.pods) == 0:
+	case set[0] == model.Etcd:
+		s.why += "; the API server on the same host restarts with it"
+	case set[0] == model.APIServer:
+		s.why += "; the kubelet restarts with it"
+	default:
+		s.why, s.rolls = s.why+"; its static pods restart with it", true
+	}
+	return s
+}
+
 func (s Step) About() plan.About {
 	names := lists.Map(s.Set, model.Component.String)
 	about := plan.About{Kind: "run-" + s.Set[0].String(), Host: s.ID, Title: cmp.Or(s.verb, "start") + " " + strings.Join(names, ", "),
@@ -236,30 +262,4 @@ func (s Step) halt(h *model.Host) {
 func moves(have, want *model.Host, set []model.Component) bool {
 	ends := halted(have, want, set)
 	return slices.Contains(ends, model.Keepalived) || slices.Contains(ends, model.Balancer)
-}
-
-// New returns the step Run for some components, given the host's current state.
-func New(o precond.Host, c model.Cluster, have *model.Host, set []model.Component) Step {
-	s := Step{Host: o, Set: set, verb: verbOf(have, o.Want, set), why: why(have, o.Want, set), rolls: rolls(have, o.Want, set),
-		moves: moves(have, o.Want, set), pods: restartingPods(have, o.Want, set), kubelet: have.Components[model.Kubelet].Running}
-	beginsUpgrade := func(v model.Component) bool { return precond.BeginsUpgrade(c, have, o.Want, v) }
-	if slices.ContainsFunc(set, beginsUpgrade) && !c.Origins.EtcdUnmanaged() {
-		s.saves, s.why = true, s.why+"; an etcd snapshot is saved first"
-	}
-	if v := set[0]; c.Origins.Cloned(v) && IsController(v) && precond.Changes(have, o.Want, v) {
-		s.rolls = true // they have no stamp that would keep all from restarting at once
-	}
-	if o.EndsRollback(c, have, set[0]) {
-		s.why += "; rollback is not possible after this"
-	}
-	switch {
-	case len(s.pods) == 0:
-	case set[0] == model.Etcd:
-		s.why += "; the API server on the same host restarts with it"
-	case set[0] == model.APIServer:
-		s.why += "; the kubelet restarts with it"
-	default:
-		s.why, s.rolls = s.why+"; its static pods restart with it", true
-	}
-	return s
 }

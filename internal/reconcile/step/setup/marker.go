@@ -36,11 +36,6 @@ func (s Mark) Interim(*model.Cluster) {}
 
 func (s Mark) Do(ctx context.Context, e remote.Env) error { return remote.Write(ctx, e, marks(e)) }
 
-// MarkHost runs the step Mark outside a plan.
-func MarkHost(ctx context.Context, e remote.Env, id model.HostID) error {
-	return Mark{precond.On(id, nil)}.Do(ctx, e)
-}
-
 // marks returns a host's marker files. The cluster's marker file is last.
 func marks(e remote.Env) (files []host.File) {
 	own := e.Goal.Layout.Own

@@ -8,123 +8,123 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step"
 )
 
-// Ways selects the routes by which the hosts of a goal reach the API and etcd.
-type Ways string
+// Routing selects the routes by which the hosts of a goal reach the API and etcd.
+type Routing string
 
 // The routes. Local is what Want uses: each host has a node-local load balancer, and each API server connects to all etcd members.
 const (
-	Local    Ways = ""
-	Fixed    Ways = "fixed"    // all workers use only the first control plane node
-	Shared   Ways = "shared"   // workers use a load balancer on the workers lb1 and lb2
-	Outside  Ways = "outside"  // workers use an external load balancer
-	Balanced Ways = "balanced" // like Local, and API servers also reach etcd through the load balancer
-	Builtin  Ways = "builtin"  // like Balanced, with quorate-lb as the load balancer
-	Virtual  Ways = "virtual"  // like Builtin, with a virtual IP on lb1 and lb2, or else on the control plane nodes
-	HAProxy  Ways = "haproxy"  // workers use a virtual IP on lb1 and lb2, which are not nodes
+	Local    Routing = ""
+	Fixed    Routing = "fixed"    // all workers use only the first control plane node
+	Shared   Routing = "shared"   // workers use a load balancer on the workers lb1 and lb2
+	Outside  Routing = "outside"  // workers use an external load balancer
+	Balanced Routing = "balanced" // like Local, and API servers also reach etcd through the load balancer
+	Builtin  Routing = "builtin"  // like Balanced, with quorate-lb as the load balancer
+	Virtual  Routing = "virtual"  // like Builtin, with a virtual IP on lb1 and lb2, or else on the control plane nodes
+	HAProxy  Routing = "haproxy"  // workers use a virtual IP on lb1 and lb2, which are not nodes
 	// KubeadmFixed is Kubeadm without an endpoint: all clients use only the first control plane node.
-	KubeadmFixed Ways = "kubeadm-fixed"
+	KubeadmFixed Routing = "kubeadm-fixed"
 	// KubeadmOutside is Kubeadm behind an external load balancer.
-	KubeadmOutside Ways = "kubeadm-outside"
+	KubeadmOutside Routing = "kubeadm-outside"
 	// KubeadmNamed is Kubeadm behind an external load balancer, with the same endpoint name.
-	KubeadmNamed Ways = "kubeadm-named"
+	KubeadmNamed Routing = "kubeadm-named"
 	// KubeadmBuiltin is Kubeadm with quorate-lb, and KubeadmHAProxy is Kubeadm with a virtual IP on lb1 and lb2.
-	KubeadmBuiltin Ways = "kubeadm-builtin"
-	KubeadmHAProxy Ways = "kubeadm-haproxy"
+	KubeadmBuiltin Routing = "kubeadm-builtin"
+	KubeadmHAProxy Routing = "kubeadm-haproxy"
 	// KubeadmVirtual is KubeadmBuiltin with a virtual IP on the control plane nodes.
-	KubeadmVirtual Ways = "kubeadm-virtual"
-	Kubeadm        Ways = "kubeadm" // like Local, with static pods; each API server uses its local etcd member
+	KubeadmVirtual Routing = "kubeadm-virtual"
+	Kubeadm        Routing = "kubeadm" // like Local, with static pods; each API server uses its local etcd member
 )
 
 // WantBy is like Want, with the given routes.
-func WantBy(ways Ways, cps, workers string) model.Cluster {
+func WantBy(kind Routing, cps, workers string) model.Cluster {
 	c := Want(cps, workers)
-	masters := Hosts(cps)
+	controlPlane := Hosts(cps)
 	for _, id := range c.IDs() {
-		if ways != Shared && strings.HasPrefix(string(id), "lb") {
-			c.Put(id, loadBalancer(ways, masters))
+		if kind != Shared && strings.HasPrefix(string(id), "lb") {
+			c.Put(id, loadBalancer(kind, controlPlane))
 			continue
 		}
 		c.Edit(id, func(h *model.Host) {
-			switch ways {
+			switch kind {
 			case Fixed:
-				detour(h, model.Route{Kind: model.FixedServer, Backends: model.SetOf(masters.List()[0])})
+				detour(h, model.Route{Kind: model.FixedServer, Backends: model.SetOf(controlPlane.List()[0])})
 			case Shared:
-				detour(h, model.Route{Kind: model.SharedBalancer, Backends: masters, Carriers: Hosts("lb1 lb2")})
+				detour(h, model.Route{Kind: model.SharedBalancer, Backends: controlPlane, Carriers: Hosts("lb1 lb2")})
 			case Outside:
-				detour(h, model.Route{Kind: model.SharedBalancer, Backends: masters})
+				detour(h, model.Route{Kind: model.SharedBalancer, Backends: controlPlane})
 				named(h, model.NoRoute, c.Hosts[id])
 				h.EndpointUp = model.Is(true)
 			case HAProxy:
 				detour(h, model.Route{Kind: model.SharedAddress})
 				named(h, model.SharedAddress, c.Hosts[id])
 			case Balanced, Builtin, Virtual:
-				balanced(h, ways, masters)
-				if alone := c.Hosts["lb1"].Roles == 0; ways == Virtual && alone && h.Roles.Has(model.ControlPlane) {
-					router(h, masters)
+				balanced(h, kind, controlPlane)
+				if alone := c.Hosts["lb1"].Roles == 0; kind == Virtual && alone && h.Roles.Has(model.ControlPlane) {
+					router(h, controlPlane)
 				}
 			default:
-				kubeadms(h, id, ways, masters, c.Hosts[id])
+				kubeadms(h, id, kind, controlPlane, c.Hosts[id])
 			}
 		})
 	}
-	switch ways {
+	switch kind {
 	case Kubeadm, KubeadmNamed, KubeadmBuiltin, KubeadmHAProxy, KubeadmVirtual:
-		publish(&c, masters, "api:8443", "https://api:8443")
+		publish(&c, controlPlane, "api:8443", "https://api:8443")
 	case KubeadmOutside:
-		publish(&c, masters, "lb:6443", "https://lb:6443")
+		publish(&c, controlPlane, "lb:6443", "https://lb:6443")
 	case KubeadmFixed:
-		publish(&c, masters, string(masters.List()[0])+":6443", "")
+		publish(&c, controlPlane, string(controlPlane.List()[0])+":6443", "")
 	}
 	return c
 }
 
 // kubeadms sets the routes of a host in a kubeadm cluster.
-func kubeadms(h *model.Host, id model.HostID, ways Ways, masters model.HostSet, was model.Host) {
-	switch ways {
+func kubeadms(h *model.Host, id model.HostID, kind Routing, controlPlane model.HostSet, was model.Host) {
+	switch kind {
 	case Kubeadm:
 		byKubeadm(h, id)
-		leads(h, "api:8443", "127.0.0.1:8443")
+		setEndpoint(h, "api:8443", "127.0.0.1:8443")
 	case KubeadmBuiltin, KubeadmVirtual:
-		by := model.Is(model.Balancer.String() + "-" + masters.String())
+		by := model.Is(model.Balancer.String() + "-" + controlPlane.String())
 		h.Components[model.Nginx], h.Components[model.Balancer] = model.ComponentState{}, model.ComponentState{Disk: by, Running: by}
 		h.VIPHeld, h.Router = model.Is(false), model.Is(false)
-		if ways == KubeadmVirtual && h.Roles.Has(model.ControlPlane) {
-			router(h, masters)
+		if kind == KubeadmVirtual && h.Roles.Has(model.ControlPlane) {
+			router(h, controlPlane)
 		}
 		byKubeadm(h, id)
-		leads(h, "api:8443", "127.0.0.1:8443")
+		setEndpoint(h, "api:8443", "127.0.0.1:8443")
 	case KubeadmHAProxy:
 		detour(h, model.Route{Kind: model.SharedAddress})
 		named(h, model.SharedAddress, was)
 		byKubeadm(h, id)
-		leads(h, "api:8443", "vip:8443")
+		setEndpoint(h, "api:8443", "vip:8443")
 	case KubeadmOutside:
-		detour(h, model.Route{Kind: model.SharedBalancer, Backends: masters})
+		detour(h, model.Route{Kind: model.SharedBalancer, Backends: controlPlane})
 		byKubeadm(h, id)
-		leads(h, "lb:6443", "lb:6443")
+		setEndpoint(h, "lb:6443", "lb:6443")
 	case KubeadmNamed:
-		detour(h, model.Route{Kind: model.SharedBalancer, Backends: masters})
+		detour(h, model.Route{Kind: model.SharedBalancer, Backends: controlPlane})
 		named(h, model.NoRoute, was)
 		byKubeadm(h, id)
-		leads(h, "api:8443", "")
+		setEndpoint(h, "api:8443", "")
 		h.EndpointUp, h.ProxyServer = model.Is(true), model.Known[string]{}
 	case KubeadmFixed:
-		first := masters.List()[0]
+		first := controlPlane.List()[0]
 		detour(h, model.Route{Kind: model.FixedServer, Backends: model.SetOf(first)})
 		byKubeadm(h, id)
-		leads(h, string(first)+":6443", string(first)+":6443")
+		setEndpoint(h, string(first)+":6443", string(first)+":6443")
 	}
 }
 
 // balanced routes an API server to etcd through its node-local load balancer.
-func balanced(h *model.Host, ways Ways, masters model.HostSet) {
+func balanced(h *model.Host, kind Routing, controlPlane model.HostSet) {
 	h.VIPHeld, h.Router = model.Is(false), model.Is(false)
-	if ways != Balanced {
-		by := model.Is(model.Balancer.String() + "-" + masters.String())
+	if kind != Balanced {
+		by := model.Is(model.Balancer.String() + "-" + controlPlane.String())
 		h.Components[model.Nginx], h.Components[model.Balancer] = model.ComponentState{}, model.ComponentState{Disk: by, Running: by}
 	}
-	if ways == Balanced || h.Roles.Has(model.ControlPlane) {
-		h.EtcdBackends = model.Is(masters)
+	if kind == Balanced || h.Roles.Has(model.ControlPlane) {
+		h.EtcdBackends = model.Is(controlPlane)
 	}
 	if h.Roles.Has(model.ControlPlane) {
 		h.EtcdVia = model.Is(model.Route{Kind: model.LocalBalancer})
@@ -133,8 +133,8 @@ func balanced(h *model.Host, ways Ways, masters model.HostSet) {
 	}
 }
 
-// leads sets the servers of admin.conf and kube-proxy on a kubeadm host.
-func leads(h *model.Host, endpoint, at string) {
+// setEndpoint sets the servers of admin.conf and kube-proxy on a kubeadm host.
+func setEndpoint(h *model.Host, endpoint, at string) {
 	if h.Roles.Has(model.ControlPlane) {
 		h.AdminServer = model.Is("https://" + endpoint)
 	}
@@ -142,27 +142,27 @@ func leads(h *model.Host, endpoint, at string) {
 }
 
 // publish adds the objects that kubeadm stores in the cluster.
-func publish(c *model.Cluster, masters model.HostSet, endpoint, inConfig string) {
+func publish(c *model.Cluster, controlPlane model.HostSet, endpoint, inConfig string) {
 	for _, a := range []string{"kubeadm", "kube-proxy"} {
-		c.Addons[a] = model.Valid(a + "-" + masters.String() + "-" + endpoint)
+		c.Addons[a] = model.Valid(a + "-" + controlPlane.String() + "-" + endpoint)
 	}
 	url := model.Is("https://" + endpoint)
 	c.Published = model.Published{ClusterInfo: url, KubeProxy: url, KubeadmConfig: model.Is(inConfig)}
 }
 
 // loadBalancer returns a host with that role. It runs nothing unless the routes use it.
-func loadBalancer(ways Ways, masters model.HostSet) model.Host {
+func loadBalancer(kind Routing, controlPlane model.HostSet) model.Host {
 	h := model.Host{Roles: model.LoadBalancerHost, Reached: model.Is(true), Obstacle: model.Is(""), Packages: model.Is(model.Set[string]{}),
 		System: model.Valid("sys-lb"), Binaries: model.Is(""), Images: model.Is(model.Set[string]{}), Keys: model.Is(model.PublicKeys),
 		Certs: model.NotInstalled(), Backends: model.Is(model.HostSet{}), EtcdBackends: model.Is(model.HostSet{}),
 		NameResolvesTo: model.Is(model.NoRoute)}
-	if ways == Virtual {
-		h.Backends = model.Is(masters)
-		router(&h, masters)
+	if kind == Virtual {
+		h.Backends = model.Is(controlPlane)
+		router(&h, controlPlane)
 	}
-	if ways == HAProxy || ways == KubeadmHAProxy {
-		h.Backends, h.VIPHeld, h.NameResolvesTo = model.Is(masters), model.Is(true), model.Is(model.SharedAddress)
-		for v, d := range map[model.Component]string{model.HAProxy: "haproxy-" + masters.String(), model.Keepalived: "keepalived"} {
+	if kind == HAProxy || kind == KubeadmHAProxy {
+		h.Backends, h.VIPHeld, h.NameResolvesTo = model.Is(controlPlane), model.Is(true), model.Is(model.SharedAddress)
+		for v, d := range map[model.Component]string{model.HAProxy: "haproxy-" + controlPlane.String(), model.Keepalived: "keepalived"} {
 			h.Components[v] = model.ComponentState{Disk: model.Is(d), Running: model.Is(d)}
 		}
 	}
@@ -170,8 +170,8 @@ func loadBalancer(ways Ways, masters model.HostSet) model.Host {
 }
 
 // router makes a host's quorate-lb a VRRP router.
-func router(h *model.Host, masters model.HostSet) {
-	by := model.Is(model.Balancer.String() + "-" + masters.String() + "-vip")
+func router(h *model.Host, controlPlane model.HostSet) {
+	by := model.Is(model.Balancer.String() + "-" + controlPlane.String() + "-vip")
 	h.Components[model.Balancer] = model.ComponentState{Disk: by, Running: by}
 	h.VIPHeld, h.Router = model.Is(true), model.Is(true)
 }
@@ -208,8 +208,8 @@ func named(h *model.Host, to model.RouteKind, was model.Host) {
 }
 
 // MadeBy is like Made, with the given routes.
-func MadeBy(ways Ways, cps, workers string) model.Cluster {
-	w := WantBy(ways, cps, workers)
+func MadeBy(kind Routing, cps, workers string) model.Cluster {
+	w := WantBy(kind, cps, workers)
 	was := Nothing()
 	for name := range w.Addons {
 		was.Addons[name] = model.NotInstalled()

@@ -13,11 +13,11 @@ import (
 func Want(cps, workers string) model.Cluster {
 	c := model.New("t")
 	set := strings.ReplaceAll(cps, " ", ",")
-	masters := Hosts(cps)
+	controlPlane := Hosts(cps)
 	put := func(name string, roles model.Role) {
 		h := model.Host{Roles: roles, Reached: model.Is(true), Obstacle: model.Is(""), Packages: model.Is(model.Set[string]{}),
 			System: model.Valid("sys-" + set), Binaries: model.Is("bin"), Images: model.Is(model.SetOf("img")), Keys: model.Is(model.PublicKeys),
-			Certs: model.Valid("certs"), Via: model.Is(model.Route{Kind: model.LocalBalancer}), Backends: model.Is(masters),
+			Certs: model.Valid("certs"), Via: model.Is(model.Route{Kind: model.LocalBalancer}), Backends: model.Is(controlPlane),
 			EtcdBackends: model.Is(model.HostSet{}), NameResolvesTo: model.Is(model.LocalBalancer),
 			Node: model.NodeState{Registered: model.Is(true), Ready: model.Is(true), Configured: model.Is(true), Drained: model.Is(false)}}
 		services := []model.Component{model.Containerd, model.Nginx, model.PodNetwork, model.Kubelet, model.KubeProxy}
@@ -25,7 +25,7 @@ func Want(cps, workers string) model.Cluster {
 			services = append(services, model.Etcd, model.APIServer, model.ControllerManager, model.Scheduler)
 			h.Keys, h.Ready, h.Via = model.Is(model.SharedKeys), model.Is(true), model.Is(model.Route{Kind: model.OwnServer})
 			h.ServesName = model.Is(true)
-			h.EtcdVia = model.Is(model.Route{Kind: model.EachDirectly, Backends: masters})
+			h.EtcdVia = model.Is(model.Route{Kind: model.EachDirectly, Backends: controlPlane})
 			h.Etcd = model.EtcdState{Data: model.Is(true), Bootstrapped: model.Is(true), Member: model.Is(model.Voter), Healthy: model.Is(true)}
 			h.Certs = model.Valid("certs-" + set)
 		}

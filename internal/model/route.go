@@ -58,11 +58,11 @@ func (h *Host) through(w Route, balanced Known[HostSet]) Route {
 	return w
 }
 
-// apiWay returns the host's route to the API servers. An unknown route counts as none.
-func (h *Host) apiWay() Route { return h.through(h.Via.Or(Route{}), h.Backends) }
+// apiRoute returns the host's route to the API servers. An unknown route counts as none.
+func (h *Host) apiRoute() Route { return h.through(h.Via.Or(Route{}), h.Backends) }
 
-// etcdWay returns the route from the host's API server to etcd.
-func (h *Host) etcdWay() Route {
+// etcdRoute returns the route from the host's API server to etcd.
+func (h *Host) etcdRoute() Route {
 	if h.EtcdStale && h.EtcdVia.Or(Route{}).Kind == LocalBalancer {
 		return Route{}
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 func TestToldStays(t *testing.T) {
-	said := newTold()
+	said := newLastKnown()
 	look := func(addon model.Known[model.Installed], registered model.Known[bool]) (model.Known[model.Installed], model.Known[bool]) {
 		have := model.New("t")
 		have.Addons["rbac"] = addon
@@ -41,7 +41,7 @@ func TestToldStays(t *testing.T) {
 // crash the program.
 func TestRunningStepsHaveTheirOwnObservation(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	w := &work{Engine: &Engine{}, gaveUp: gaveUp{}, told: newTold(), steady: steady{}}
+	w := &work{Engine: &Engine{}, gaveUp: gaveUp{}, lastKnown: newLastKnown(), steady: steady{}}
 	defer func() { cancel(); w.group.Wait() }()
 	ob := &observe.Observation{Have: model.New("t"), Goal: &goal.Goal{}}
 	ob.Have.Put("w1", model.Host{})

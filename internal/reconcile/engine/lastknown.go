@@ -6,24 +6,24 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// told caches the Nodes and cluster objects that the API last reported in this run. While no API server responds, they are assumed to be
+// lastKnown caches the Nodes and cluster objects that the API last reported in this run. While no API server responds, they are assumed to be
 // unchanged, so completed steps are neither repeated nor counted as reverted.
-type told struct {
+type lastKnown struct {
 	addons map[string]model.Known[model.Installed]
 	hosts  map[model.HostID]model.Host // only Node and Unlisted are used
 }
 
-func newTold() told {
-	return told{map[string]model.Known[model.Installed]{}, map[model.HostID]model.Host{}}
+func newLastKnown() lastKnown {
+	return lastKnown{map[string]model.Known[model.Installed]{}, map[model.HostID]model.Host{}}
 }
 
 // keep caches the known values in have, and replaces the unknown ones from the cache.
-func (t told) keep(have *model.Cluster) {
+func (t lastKnown) keep(have *model.Cluster) {
 	addons := maps.Clone(have.Addons) // never in place: see model.Cluster.Try
 	for name, is := range addons {
 		if is.Known() {
 			t.addons[name] = is
-		} else if was, said := t.addons[name]; said {
+		} else if was, seen := t.addons[name]; seen {
 			addons[name] = was
 		}
 	}
@@ -31,7 +31,7 @@ func (t told) keep(have *model.Cluster) {
 	for id, h := range have.Hosts {
 		if h.Node.Registered.Known() {
 			t.hosts[id] = h
-		} else if was, said := t.hosts[id]; said {
+		} else if was, seen := t.hosts[id]; seen {
 			have.Edit(id, func(h *model.Host) { h.Node, h.Unlisted = was.Node, was.Unlisted })
 		}
 	}
