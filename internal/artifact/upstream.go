@@ -138,7 +138,7 @@ func (u *Upstream) lookup(r offer, version, arch string, names []string, tell te
 	return u.store.lookupOf(r.key(version, arch), names, tell, func(name string, got Record) bool {
 		file, _ := r.at(version, arch, name)
 		pin := u.pin(file)
-		return pin == "" || pin == got.From || !r.archive && pin == got.SHA256
+		return pin == "" || r.archive && pin == got.From || !r.archive && pin == got.SHA256
 	})
 }
 

@@ -173,7 +173,7 @@ func (w *wire) Read(p []byte) (int, error) {
 func (c *conn) keepAlive(every time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
-	var prompting atomic.Bool
+	var pending atomic.Bool
 	for {
 		select {
 		case <-c.life.Done():
@@ -184,10 +184,10 @@ func (c *conn) keepAlive(every time.Duration) {
 			c.close()
 			return
 		}
-		if prompting.CompareAndSwap(false, true) {
+		if pending.CompareAndSwap(false, true) {
 			go func() {
 				c.client.SendRequest("keepalive@openssh.com", true, nil)
-				prompting.Store(false)
+				pending.Store(false)
 			}()
 		}
 	}
