@@ -29,7 +29,7 @@ func TestStoppedWithAReason(t *testing.T) {
 		h.Components[v] = model.ComponentState{Disk: model.Is("d"), Running: model.Is("").Because("is crash-looping")}
 	}
 	on := precond.On("cp1", &model.Host{})
-	for _, s := range []plan.Step{nodes.Stop{on}, StopControlPlane{recovered{Host: on}}, StopEtcd{recovered: recovered{Host: on}}} {
+	for _, s := range []plan.Step{nodes.Stop{Host: on}, StopControlPlane{recovered{Host: on}}, StopEtcd{recovered: recovered{Host: on}}} {
 		c := model.New("c")
 		c.Put("cp1", h)
 		if !plan.Done(s, c) {
