@@ -71,6 +71,8 @@ type cluster struct {
 	api     *kubeapi.Client
 	etcd    *clientv3.Client
 	scratch Scratch // shared by the tests, which use different keys
+	// definitions is for the undo of a definition, which decodes the keys of all namespaces and would overwrite those of other tests.
+	definitions Scratch
 
 	kubeconfig string
 	installing sync.Mutex
@@ -89,8 +91,8 @@ func newScratch(t testing.TB) (Scratch, *scratch.Server) {
 	return Storage{Encryption: []byte(encryption)}.Scratch(server, func() ([]artifact.File, error) { return binaries, nil }), server
 }
 
-func startCluster(t testing.TB) *cluster {
-	testenv.Slow(t, "starts a control plane")
+// sharedScratch returns a temporary server that starts only once.
+func sharedScratch(t testing.TB) (Scratch, *scratch.Server) {
 	serve, server := newScratch(t)
 	type started struct {
 		api *kubeapi.Client
@@ -98,8 +100,15 @@ func startCluster(t testing.TB) *cluster {
 		err error
 	}
 	once := sync.OnceValue(func() (s started) { s.api, s.kv, s.err = serve(t.Context()); return s })
-	c := &cluster{scratch: func(context.Context) (*kubeapi.Client, clientv3.KV, error) { s := once(); return s.api, s.kv, s.err }}
-	go once()
+	return func(context.Context) (*kubeapi.Client, clientv3.KV, error) { s := once(); return s.api, s.kv, s.err }, server
+}
+
+func startCluster(t testing.TB) *cluster {
+	testenv.Slow(t, "starts a control plane")
+	shared, server := sharedScratch(t)
+	c := &cluster{scratch: shared}
+	c.definitions, _ = sharedScratch(t)
+	go shared(t.Context())
 	dir := testenv.Must(os.MkdirTemp("", "undo")) // short enough for a socket
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	var own, tokens []byte // the cluster borrows the temporary server's self-signed certificate
@@ -254,6 +263,9 @@ func (c *cluster) job(t testing.TB, name, namespace string) *Job {
 	j := &Job{Options: Options{Timeout: 2 * time.Minute, Command: "quorate undo"}, Live: c.api, Kinds: c.kinds(t), Scratch: c.scratch,
 		Sources: &Sources{Save: c.save, SavedDir: t.TempDir(), TempDir: t.TempDir(), Say: func(string, ...any) {}}}
 	j.Target = testenv.Must(j.Kinds.Resolve(kind, name, namespace))
+	if j.Target.resource == crds {
+		j.Scratch = c.definitions
+	}
 	return j
 }
 
