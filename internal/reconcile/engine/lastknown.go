@@ -6,8 +6,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 )
 
-// lastKnown caches the Nodes and cluster objects that the API last reported in this run. While no API server responds, they are assumed to be
-// unchanged, so completed steps are neither repeated nor counted as reverted.
+// lastKnown caches the Nodes and cluster objects that the API last reported in this run. While no API server responds, they are assumed to
+// be unchanged, so completed steps are neither repeated nor counted as reverted.
 type lastKnown struct {
 	addons map[string]model.Known[model.Installed]
 	hosts  map[model.HostID]model.Host // only Node and Unlisted are used

@@ -35,7 +35,7 @@ func RunPhases(ctx context.Context, e Env, config []byte, phases ...[]string) ([
 	var last host.Result
 	var err error
 	for _, p := range phases {
-		args := append([]string{Command(e, "kubeadm"), "init", "phase"}, p...)
+		args := append([]string{BinaryPath(e, "kubeadm"), "init", "phase"}, p...)
 		if last, err = e.Host.Run(ctx, host.Cmd{Args: append(args, "--config", file), Unit: name}); err != nil {
 			if exit, is := errors.AsType[*host.ExitError](err); is { // errors show only the last line
 				exit.Stderr = strings.TrimSuffix(strings.TrimSpace(exit.Stderr), "To see the stack trace of this error execute with --v=5 or higher")

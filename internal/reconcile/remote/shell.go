@@ -26,5 +26,5 @@ func WithStderr(err error) error {
 	return err
 }
 
-// Command returns the command that runs a binary on the step's host.
-func Command(e Env, name string) string { return e.Goal.Binary(e.ID(), name) }
+// BinaryPath returns the path of a binary on the host, or its name if the host finds it on its PATH.
+func BinaryPath(e Env, name string) string { return e.Goal.Binary(e.ID(), name) }

@@ -59,7 +59,7 @@ func UploadCerts(ctx context.Context, e remote.Env) (up Uploaded, err error) {
 		Text: `set -eu
 trap 'rm -f "$2"' EXIT
 "$1" init phase upload-certs --upload-certs --config "$2"`,
-		Args: []string{remote.Command(e, "kubeadm"), file}})
+		Args: []string{remote.BinaryPath(e, "kubeadm"), file}})
 	if err != nil {
 		return up, err
 	}
