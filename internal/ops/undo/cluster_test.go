@@ -70,9 +70,7 @@ func crd(kind string) string {
 type cluster struct {
 	api     *kubeapi.Client
 	etcd    *clientv3.Client
-	scratch Scratch // shared by the tests, which use different keys
-	// definitions is for the undo of a definition, which decodes the keys of all namespaces and would overwrite those of other tests.
-	definitions Scratch
+	scratch Scratch // shared by the tests; see decoding
 
 	kubeconfig string
 	installing sync.Mutex
@@ -107,7 +105,6 @@ func startCluster(t testing.TB) *cluster {
 	testenv.Slow(t, "starts a control plane")
 	shared, server := sharedScratch(t)
 	c := &cluster{scratch: shared}
-	c.definitions, _ = sharedScratch(t)
 	go shared(t.Context())
 	dir := testenv.Must(os.MkdirTemp("", "undo")) // short enough for a socket
 	t.Cleanup(func() { os.RemoveAll(dir) })
@@ -263,15 +260,28 @@ func (c *cluster) job(t testing.TB, name, namespace string) *Job {
 	j := &Job{Options: Options{Timeout: 2 * time.Minute, Command: "quorate undo"}, Live: c.api, Kinds: c.kinds(t), Scratch: c.scratch,
 		Sources: &Sources{Save: c.save, SavedDir: t.TempDir(), TempDir: t.TempDir(), Say: func(string, ...any) {}}}
 	j.Target = testenv.Must(j.Kinds.Resolve(kind, name, namespace))
-	if j.Target.resource == crds {
-		j.Scratch = c.definitions
-	}
 	return j
+}
+
+// decoding gives the shared temporary etcd to one job at a time, as a command has its own. A job for a cluster-scoped object writes the
+// Secrets of all namespaces there, and another job would read those back in place of the versions that it wrote.
+var decoding sync.Mutex
+
+func tryPlan(t testing.TB, j *Job) (*Plan, error) {
+	decoding.Lock()
+	defer decoding.Unlock()
+	return j.Plan(t.Context())
+}
+
+func historyOf(t testing.TB, j *Job, limit int) *History {
+	decoding.Lock()
+	defer decoding.Unlock()
+	return testenv.Must(j.History(t.Context(), limit))
 }
 
 func plan(t testing.TB, j *Job) *Plan {
 	t.Helper()
-	p, err := j.Plan(t.Context())
+	p, err := tryPlan(t, j)
 	testenv.Check(t, err)
 	t.Log(p.Text(time.Now()))
 	return p

@@ -70,7 +70,7 @@ func testHelm(t *testing.T, c *cluster) {
 
 // markedAt returns the revision of the last write to the deleted record of the release.
 func (r *release) markedAt(t *testing.T) int64 {
-	h := testenv.Must(r.job(t, "secret/sh.helm.release.v1.till.v2", r.namespace).History(t.Context(), 2))
+	h := historyOf(t, r.job(t, "secret/sh.helm.release.v1.till.v2", r.namespace), 2)
 	return h.Entries[0].Revision
 }
 

@@ -33,18 +33,18 @@ func testHistory(t *testing.T, c *cluster) {
 	c.patch(t, "database/main", ns, "{spec: {size: 4}, metadata: {finalizers: [example.com/hold]}}")
 	c.delete(t, ns, "database/main")
 	c.patch(t, "database/main", ns, "{metadata: {finalizers: null}}")
-	h := testenv.Must(c.job(t, "database1/main", ns).History(t.Context(), 50))
+	h := historyOf(t, c.job(t, "database1/main", ns), 50)
 	t.Log(h.Text())
 	got := lists.Map(h.Entries, func(e Entry) string { return fmt.Sprint(e.Event, e.Managers, e.Fields) })
 	if want := []string{"created[helm] []", `changed[quorate] [metadata.finalizers: added ["example.com/hold"] spec.size: 3 -> 4]`,
 		"deletion requested[] []", "deleted[] []"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if h = testenv.Must(c.job(t, "database/main", ns).History(t.Context(), 2)); h.Omitted != 2 || h.Entries[0].Event != DeletionRequested {
+	if h = historyOf(t, c.job(t, "database/main", ns), 2); h.Omitted != 2 || h.Entries[0].Event != DeletionRequested {
 		t.Errorf("the last two:\n%s", h.Text())
 	}
 	c.apply(t, ns, strings.Replace(password, "hunter2", "hunter3", 1))
-	h = testenv.Must(c.job(t, "secret/password", ns).History(t.Context(), 50))
+	h = historyOf(t, c.job(t, "secret/password", ns), 50)
 	if shown := h.Text() + string(testenv.Must(json.Marshal(h))); !strings.Contains(shown, "data.password: changed") ||
 		strings.Contains(shown, "hunter") || strings.Contains(shown, encoded[:8]) {
 		t.Errorf("the history of a Secret:\n%s", shown)
@@ -103,7 +103,7 @@ func testRecorded(t *testing.T, c *cluster) {
 	if p := plan(t, j); p.Source.Kind != FromBackup || !p.Exact || text(p.Objects[0].body.Object, "data", "v") != "early" {
 		t.Errorf("from a location, at revision %d: %v", early, p.Objects[0].body)
 	}
-	if h := testenv.Must(onHosts("cm/a").History(t.Context(), 50)); h.Source.Kind != FromHistory || len(h.Entries) != 4 {
+	if h := historyOf(t, onHosts("cm/a"), 50); h.Source.Kind != FromHistory || len(h.Entries) != 4 {
 		t.Error(h.Text())
 	}
 	p := undo(t, onHosts("ns/recorded"))
@@ -159,7 +159,7 @@ func testCompacted(t *testing.T, c *cluster) {
 	_, other, _ := c.scratch(t.Context())
 	j.Sources.File = SnapshotFile("other.db", filepath.Join(t.TempDir(), "other.db"), time.Now())
 	testenv.Check(t, (&cluster{etcd: other.(*clientv3.Client)}).save(t.Context(), j.Sources.File.file))
-	if _, err := j.Plan(t.Context()); err == nil || !strings.Contains(err.Error(), "another cluster") {
+	if _, err := tryPlan(t, j); err == nil || !strings.Contains(err.Error(), "another cluster") {
 		t.Errorf("a snapshot of another cluster: %v", err)
 	}
 	if p := plan(t, c.job(t, "cm/b", ns)); p.Source != nil || p.Changes() {

@@ -224,7 +224,7 @@ func testDependents(t *testing.T, c *cluster) {
 	if c.value(t, "secret/token", ns, "data.token") == "b2xk" {
 		t.Error("the old token is back")
 	}
-	if _, err := c.job(t, "cm/never", ns).Plan(t.Context()); !errors.As(err, new(etcd.RefusedError)) {
+	if _, err := tryPlan(t, c.job(t, "cm/never", ns)); !errors.As(err, new(etcd.RefusedError)) {
 		t.Errorf("an object that never existed: %v", err)
 	}
 }
@@ -238,7 +238,7 @@ func testDefinition(t *testing.T, c *cluster) {
 	c.patch(t, "widget/w/status", "widgets-b", "{status: {ready: false}}")
 	c.delete(t, "widgets-b", "widget/w", "crd/widgets.example.com")
 	c.await(t, "crd/widgets.example.com", "", false)
-	_, err := c.job(t, "widgets.example.com/w", "widgets-a").Plan(t.Context())
+	_, err := tryPlan(t, c.job(t, "widgets.example.com/w", "widgets-a"))
 	if refused, is := errors.AsType[etcd.RefusedError](err); !is || !strings.Contains(refused.Next, "/widgets.example.com") {
 		t.Errorf("an object without its definition: %v", err)
 	}
@@ -273,7 +273,7 @@ func testTerminating(t *testing.T, c *cluster) {
 	c.delete(t, "", "ns/stuck")
 	c.await(t, "cm/plain", ns, false)
 	c.patch(t, "cm/held", ns, `{data: {v: "changed by the finalizer"}}`)
-	_, err := c.job(t, "cm/plain", ns).Plan(t.Context())
+	_, err := tryPlan(t, c.job(t, "cm/plain", ns))
 	if refused, is := errors.AsType[etcd.RefusedError](err); !is || refused.Next != "quorate undo namespace/stuck" {
 		t.Errorf("an object in a terminating namespace: %v", err)
 	}
