@@ -1,0 +1,54 @@
+package release
+
+import "strconv"
+
+// Since is the first minor version of Kubernetes with some behaviour. Code that depends on a version names one of these, not a number.
+type Since int
+
+// In reports whether a version has the behaviour. A version that could not be read counts as a current one.
+func (s Since) In(version string) bool { return Minor(version) == 0 || Minor(version) >= int(s) }
+
+func (s Since) String() string { return "1." + strconv.Itoa(int(s)) }
+
+// What quorate supports.
+const (
+	Adoption Since = 14 // with snapshots, backups, recovery and the renewal of certificates
+	NewNodes Since = 17 // kubeadm's etcd has learners
+	Upgrades Since = 21
+)
+
+// The API server.
+const (
+	Readyz Since = 16
+)
+
+// The container runtime.
+const (
+	CRIv1                Since = 23 // older kubelets speak only v1alpha2, which containerd 2 lacks
+	NoDockershim         Since = 24
+	RuntimeEndpointField Since = 27 // older kubelets take the endpoint only as a flag
+)
+
+// The labels and taints that kubeadm gives to control plane nodes.
+const (
+	ControlPlaneLabel Since = 20
+	ControlPlaneTaint Since = 24
+	NoMasterLabel     Since = 24
+	NoMasterTaint     Since = 25
+)
+
+// What kubeadm sets up.
+const (
+	UnversionedKubeletConfig Since = 24 // the ConfigMap kubelet-config, instead of one for each minor version
+	ClusterAdminsGroup       Since = 29 // admin.conf is in kubeadm:cluster-admins instead of system:masters
+)
+
+// Images.
+const (
+	NewRegistry Since = 25 // registry.k8s.io instead of k8s.gcr.io
+)
+
+// What the owner must prepare for.
+const (
+	NoPodSecurityPolicy Since = 25
+)
