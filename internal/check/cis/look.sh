@@ -8,7 +8,7 @@ export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 # pid_of NAME: prints the main process of the unit, or else of that container in kube-system. Searching by process name would be unsafe,
 # because any process can take any name.
 pid_of() {
-	p=$(systemctl show -p MainPID --value "$1.service" 2>/dev/null)
+	p=$(systemctl show -p MainPID "$1.service" 2>/dev/null | cut -d= -f2-)
 	if [ "${p:-0}" != 0 ]; then echo "$p"; return; fi
 	[ -n "$crictl" ] || return 0
 	id=$(own_containers "$1" runtime 2>/dev/null | head -n 1)

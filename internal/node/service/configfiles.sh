@@ -13,7 +13,7 @@ named_in() {
 # component_files NAME...
 component_files() {
 	for n; do
-		unit=$(systemctl show -p FragmentPath -p DropInPaths -p EnvironmentFiles --value "$n.service" | tr ' ' '\n' | sed -n '/^\//p')
+		unit=$(systemctl show -p FragmentPath -p DropInPaths -p EnvironmentFiles "$n.service" | cut -d= -f2- | tr ' ' '\n' | sed -n '/^\//p')
 		named=$(named_in $unit "$AT_MANIFESTS/$n.yaml")
 		for f in $unit $named $(named_in $named); do echo "$n $f"; done
 	done

@@ -5,10 +5,10 @@ for n in kube-apiserver:$UNIT_API_SERVER kube-controller-manager:$UNIT_CONTROLLE
 	u=${n#*:} n=${n%%:*} key= v=
 	[ -n "$u" ] || continue
 	case " $FOUND " in *" $u "*) ;; *) continue ;; esac
-	p=$(systemctl show -p MainPID --value $u 2>/dev/null)
+	p=$(systemctl show -p MainPID $u 2>/dev/null | cut -d= -f2-)
 	f=/proc/$p/exe
 	case $(readlink "$f" 2>/dev/null) in */$n | */$n" (deleted)") ;; *)
-		f=$(systemctl show -p ExecStart --value $u 2>/dev/null); f=${f#*path=}; f=${f%% *}
+		f=$(systemctl show -p ExecStart $u 2>/dev/null | cut -d= -f2-); f=${f#*path=}; f=${f%% *}
 		case $f in */$n) ;; *) f= ;; esac ;;
 	esac
 	frame "version of $u"

@@ -9,7 +9,8 @@ adjust() {
 cri() { "$AT_BIN/crictl" -r "unix://$AT_CONTAINERD_SOCKET" -i "unix://$AT_CONTAINERD_SOCKET" "$@"; }
 
 while [ $# -gt 0 ]; do
-	pid=$(systemctl show -p MainPID --value "$1.service") || exit
+	pid=$(systemctl show -p MainPID "$1.service") || exit
+	pid=${pid#*=}
 	adjust "$pid" "$2"
 	# containerd has raised its containers' scores to its own. They get those that the kubelet requested.
 	if [ "$1" = "$UNIT_CONTAINERD" ] && [ "$pid" != 0 ]; then

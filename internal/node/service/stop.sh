@@ -25,7 +25,7 @@ move_manifest_aside() {
 # forget_pods NAME...: restarts a kubelet that has just started, without these manifests. It may be about to create their pods, and
 # deletes no pod until it has reached the API.
 forget_pods() {
-	began=$(systemctl show -p ActiveEnterTimestampMonotonic --value "$UNIT_KUBELET.service") # in µs
+	began=$(systemctl show -p ActiveEnterTimestampMonotonic "$UNIT_KUBELET.service" | cut -d= -f2-) # in µs
 	read -r booted _ </proc/uptime
 	[ -n "$crictl" ] && [ "${began:-0}" != 0 ] && [ $((${booted%.*} - began / 1000000)) -lt 60 ] || return 0
 	moved=

@@ -33,7 +33,7 @@ frame "sockets"; ss -Htlnp 2>/dev/null
 # Each active timer, followed by kubeadm and the etcd tools if it runs them directly or from a script.
 frame "timers"
 T=$(systemctl list-units --plain --no-legend --type=timer --state=active 2>/dev/null | cut -d' ' -f1)
-[ -z "$T" ] || U=$(systemctl show -p Unit --value -- $T)
+[ -z "$T" ] || U=$(systemctl show -p Unit -- $T | cut -d= -f2-)
 # systemctl separates the units with an empty line.
 [ -z "$T" ] || { systemctl show -p TriggeredBy -p ExecStart -- $U; echo; } | {
 	t='' e=''

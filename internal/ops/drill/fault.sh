@@ -9,7 +9,7 @@ table=quorate_drill_$ID
 # pids: prints the target's current processes. It matches the cgroup too, because a workload may run a binary of the same name.
 pids() {
 	if [ -n "$UNIT" ] && [ -z "$ALL" ]; then
-		systemctl show -p MainPID --value "$UNIT" | grep -vx 0 || true
+		systemctl show -p MainPID "$UNIT" | cut -d= -f2- | grep -vx 0 || true
 	elif [ -s name ] && [ -s group ]; then
 		for p in $(grep -lsxFf name /proc/[0-9]*/comm | cut -d/ -f3); do
 			! grep -qsEf group "/proc/$p/cgroup" || echo "$p"
@@ -77,10 +77,10 @@ inject() {
 	disk-full) limit_file_size 0 ;;
 	disk-slow)
 		of=$(sed 's,.*/,,' "/proc/$(pids | head -n 1)/cgroup")
-		[ -z "$(systemctl show -p IOWriteIOPSMax --value "$of")" ] || { echo "$of already has a write limit" >&2; exit 1; }
+		[ -z "$(systemctl show -p IOWriteIOPSMax "$of" | cut -d= -f2-)" ] || { echo "$of already has a write limit" >&2; exit 1; }
 		echo "$of" >slowed
 		systemctl set-property --runtime "$of" "IOWriteIOPSMax=$AT_ETCD_LOG 10"
-		grep -q wiops=10 "/sys/fs/cgroup$(systemctl show -p ControlGroup --value "$of")/io.max" ||
+		grep -q wiops=10 "/sys/fs/cgroup$(systemctl show -p ControlGroup "$of" | cut -d= -f2-)/io.max" ||
 			{ echo "the disk of $AT_ETCD_LOG cannot be throttled" >&2; exit 1; } ;;
 	clock)
 		for u in systemd-timesyncd chrony chronyd ntp ntpd ntpsec; do ! systemctl -q is-active $u || echo $u; done >clocks

@@ -6,7 +6,7 @@ trap open EXIT
 trap 'exit 1' HUP INT TERM
 systemd-run -q --collect --unit=quorate-gate --on-active=60 --timer-property=AccuracySec=1s nft delete table @TABLE@ || exit
 @CLOSE@
-old=$(systemctl show -p MainPID --value $unit)
+old=$(systemctl show -p MainPID $unit | cut -d= -f2-)
 [ "$old" = 0 ] || sleep 1 # for the requests on connections that were just accepted
 systemctl daemon-reload
 systemctl reset-failed -q $unit 2>/dev/null
@@ -14,7 +14,7 @@ systemctl restart --no-block $unit || exit
 end=$(($(date +%s) + 60))
 while [ "$(date +%s)" -lt $end ]; do
 	sleep 0.2
-	new=$(systemctl show -p MainPID --value $unit)
+	new=$(systemctl show -p MainPID $unit | cut -d= -f2-)
 	[ "$new" != "$old" ] && [ "$new" != 0 ] || continue
 	@WHERE@
 	! @READYZ@ || break

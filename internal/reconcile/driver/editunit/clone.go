@@ -139,7 +139,8 @@ func sharedEnvironment(ctx context.Context, e remote.Env, file string) (bool, er
 			units = append(units, e.Goal.Layout.Service(v))
 		}
 	}
-	files, err := remote.Sh(ctx, e, "list the units' environment files", `systemctl show -p EnvironmentFiles --value "$@"`, units...)
+	files, err := remote.Sh(ctx, e, "list the units' environment files",
+		`files=$(systemctl show -p EnvironmentFiles "$@"); echo "$files" | cut -d= -f2-`, units...)
 	return slices.Contains(strings.Fields(files), file), err
 }
 

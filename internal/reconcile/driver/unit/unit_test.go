@@ -33,7 +33,7 @@ func TestGiveSockets(t *testing.T) {
 		return st.Uid
 	}
 	bin := t.TempDir()
-	systemctl := "#!/bin/sh\n[ \"$*\" = 'show -p MainPID --value old.service' ] && echo " + strconv.Itoa(os.Getpid()) + "\n"
+	systemctl := "#!/bin/sh\n[ \"$*\" = 'show -p MainPID old.service' ] && echo MainPID=" + strconv.Itoa(os.Getpid()) + "\n"
 	testenv.WriteFile(t, filepath.Join(bin, "systemctl"), systemctl, 0o755)
 	give := func(to string) {
 		t.Helper()

@@ -216,12 +216,12 @@ frame "keep"; set --
 for f in $AT_KEEP_CONFIG $AT_KEEP_SERVICE $AT_KEEP_TIMER $AT_KEEP_EXPORTED $AT_KEEP_CREDENTIALS $AT_KEEP_CA \
 	$AT_BACKUP_CREDENTIALS $AT_BACKUP_CA $AT_BACKUP_CLUSTER_FILE; do [ ! -f $f ] || set -- "$@" $f; done
 [ $# = 0 ] || sha256sum "$@"
-frame "keeps"; [ ! -x $AT_KEEP_PROGRAM ] || systemctl show --value -p ActiveState,UnitFileState "${AT_KEEP_TIMER##*/}" 2>/dev/null
+frame "keeps"; [ ! -x $AT_KEEP_PROGRAM ] || systemctl show -p ActiveState,UnitFileState "${AT_KEEP_TIMER##*/}" 2>/dev/null | cut -d= -f2-
 frame "kept"; show $AT_KEEP_REPORT
 frame "keep-since"; [ -s $AT_KEEP_REPORT ] || [ ! -f $AT_KEEP_TIMER ] || stat -c %Y $AT_KEEP_TIMER
 if [ -f $AT_HISTORY_UNIT ]; then
 	frame "recorder"; sha256sum $AT_HISTORY_UNIT
-	frame "recorder-state"; systemctl show --value -p ActiveState,UnitFileState "${AT_HISTORY_UNIT##*/}" 2>/dev/null
+	frame "recorder-state"; systemctl show -p ActiveState,UnitFileState "${AT_HISTORY_UNIT##*/}" 2>/dev/null | cut -d= -f2-
 	frame "recorder-report"; show $AT_HISTORY_REPORT
 fi
 frame "conflist"; show $AT_CONFLIST

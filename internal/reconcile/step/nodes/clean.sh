@@ -46,7 +46,7 @@ disable_units() {
 # stop_retired UNIT...: stops load balancers that are still draining after their unit files were removed. A unit that has a file, such as
 # that of a package with the same name, is not one of them.
 stop_retired() {
-	for u; do [ -e "$(systemctl show -p FragmentPath --value "$u.service")" ] || systemctl stop "$u" 2>/dev/null; done
+	for u; do [ -e "$(systemctl show -p FragmentPath "$u.service" | cut -d= -f2-)" ] || systemctl stop "$u" 2>/dev/null; done
 }
 
 # mounts DIR: lists the mount points below DIR, deepest first. The kernel lists paths with symlinks resolved.

@@ -3,7 +3,7 @@
 
 # A unit of that name may belong to something else. A member has the cluster's etcd CA and uses its data directory.
 etcd_unit=
-etcd_env=$(systemctl show -p EnvironmentFiles --value "$UNIT_ETCD.service" | cut -d' ' -f1)
+etcd_env=$(systemctl show -p EnvironmentFiles "$UNIT_ETCD.service" | cut -d= -f2- | cut -d' ' -f1)
 if [ -e "$AT_ETCD_CA_CERT" ] && { systemctl cat "$UNIT_ETCD.service" && cat /dev/null $etcd_env; } 2>/dev/null |
 	tr -s "\"'=:\\\\[:space:]" '\n' | grep -qxF -e "$AT_ETCD_DATA" -e "$AT_ETCD_DATA/"; then
 	etcd_unit=yes

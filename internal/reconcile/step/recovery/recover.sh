@@ -14,10 +14,13 @@ die() {
 # last FILE: prints the last line that is not a JSON log entry.
 last() { grep -v '^{' "$1" | tail -n 1; }
 
+# flush DIR: syncs its file system or, before coreutils 8.24, all of them.
+flush() { case $(sync --help) in *--file-system*) sync -f "$1" ;; *) sync ;; esac; }
+
 # etcd_stopped: exits unless etcd is stopped. The planner counts a crash-looping unit as stopped, so that is stopped here.
 etcd_stopped() {
 	state=$(service_state "$UNIT_ETCD")
-	if [ "$state" = activating ] && [ "$(systemctl show -p NRestarts --value "$UNIT_ETCD.service")" != 0 ]; then
+	if [ "$state" = activating ] && [ "$(systemctl show -p NRestarts "$UNIT_ETCD.service" | cut -d= -f2-)" != 0 ]; then
 		systemctl stop "$UNIT_ETCD.service"
 		state=$(service_state "$UNIT_ETCD")
 	fi
@@ -121,10 +124,10 @@ stage() {
 	mkdir $new
 	$bin/etcdutl snapshot restore "$from" --data-dir $new/data --name "$name" --initial-cluster "$name=$peer" --initial-advertise-peer-urls "$peer" \
 		--initial-cluster-token "$token" --bump-revision "$by" --mark-compacted $skip >$new/log 2>&1 || die "etcdutl cannot restore $from: $(last $new/log)"
-	sync -f $data
+	flush $data
 	touch $new/data
 	mv $new/data "$staged-$id"
-	sync -f $data
+	flush $data
 	rm -rf $new $copy
 }
 
@@ -136,13 +139,13 @@ place_log() {
 	for f in $AT_ETCD_LOG/*.wal; do [ ! -f "$f" ] || { mkdir -p "$k" && mv --backup=numbered "$f" "$k/"; }; done
 	mkdir -p $AT_ETCD_LOG
 	cp "$1"/member/wal/*.wal $AT_ETCD_LOG/
-	sync -f $AT_ETCD_LOG
+	flush $AT_ETCD_LOG
 	mv "$1/member/wal" "$1/wal"
 }
 
 # hand_over DIR: gives it to the user that etcd runs as: its unit's, or else the owner of the data directory.
 hand_over() {
-	user=$(systemctl show -p User --value "$UNIT_ETCD.service" 2>/dev/null) || user=
+	user=$(systemctl show -p User "$UNIT_ETCD.service" 2>/dev/null | cut -d= -f2-)
 	if [ "${user:-root}" != root ] && id -- "$user" >/dev/null 2>&1; then chown -- "$user:$(id -g -- "$user")" $data/; fi
 	chown -R --reference=$data/ "$1"
 }
@@ -157,12 +160,12 @@ swap() {
 		[ ! -d $old/member ] || die "$old holds older data; move it away first"
 		mkdir -p $old
 		mv $data/member $old/member
-		sync -f $data
+		flush $data
 	fi
 	install -D -m 0644 /dev/null $AT_BOOTSTRAPPED
 	place_log "$staged-$1"
 	mv "$staged-$1/member" $data/member
-	sync -f $data
+	flush $data
 	rm -rf "$staged-$1"
 }
 

@@ -12,7 +12,7 @@ if [ $UNIT_CONTAINERD = crio ]; then
 	cri_hint='check its log' systemd='cgroup_manager = "systemd"' where=''
 	pause_in=pause_image pause_is=pause_image conf_in=network_dir conf_is=network_dir bin_in=plugin_dirs
 else
-	pid=$(systemctl show -p MainPID --value $UNIT_CONTAINERD)
+	pid=$(systemctl show -p MainPID $UNIT_CONTAINERD | cut -d= -f2-)
 	conf=$(tr '\0' '\n' <"/proc/$pid/cmdline" | awk '/^(-c|--config)$/ { getline; print; exit } sub(/^--config=/, "") { print; exit }')
 	dump=$("/proc/$pid/exe" ${conf:+--config "$conf"} config dump) || bad "does not report its configuration (containerd config dump)"
 	cri_hint='remove cri from disabled_plugins in its configuration, and restart it'
