@@ -41,7 +41,7 @@ func TestAdjustOOMScores(t *testing.T) {
 		testenv.Start(t, sleep)
 		pids = append(pids, sleep.Process.Pid)
 	}
-	systemctl := fmt.Sprintf("#!/bin/sh\ncase $5 in containerd.*) echo %d ;; etcd.*) echo %d ;; *) echo 0 ;; esac\n", pids[0], pids[1])
+	systemctl := fmt.Sprintf("#!/bin/sh\ncase $4 in containerd.*) echo %d ;; etcd.*) echo %d ;; *) echo 0 ;; esac\n", pids[0], pids[1])
 	for path, text := range map[string]string{at.Bin + "/systemctl": systemctl, at.Bin + "/crictl": "#!/bin/sh\nexit 1\n",
 		score(pids[1]): "300"} {
 		testenv.WriteFile(t, path, text, 0o755)

@@ -29,6 +29,7 @@ type Facts struct {
 	Offset           time.Duration // its clock minus this machine's
 	OS, Arch         string
 	Kernel           string
+	Systemd          int // its version, or 0 if unknown
 	MachineID        string
 	Room             model.Known[int64] // the free bytes where binaries are stored
 	Swap             bool
@@ -130,7 +131,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	line := func(name string) string { s, _, _ := strings.Cut(frames[name], "\n"); return strings.TrimSpace(s) }
 	f.OS = strings.Trim(service.Pairs(frames["os"], "=")["PRETTY_NAME"], `"`)
 	f.Arch, f.Kernel, f.MachineID = line("arch"), line("kernel"), line("machine-id")
-	f.Swap, f.Room = line("swap") != "", diskSpace(line("room"))
+	f.Swap, f.Room, f.Systemd = line("swap") != "", diskSpace(line("room")), systemdVersion(line("systemd"))
 	f.CgroupV1, f.SELinux = line("cgroup") == "v1", line("selinux") == "yes"
 	f.StreamModule, f.ReadOnlyUsr = line("stream"), line("readonly") == "yes"
 	f.ResolvConf, f.Marker, f.MemberName = line("resolv"), line("marker"), first(cut(namedAs, frames["named"]))

@@ -15,6 +15,7 @@ frame "os"; show /etc/os-release
 U=$(uname -rm) # the release always comes first
 frame "arch"; echo "${U##* }"
 frame "kernel"; echo "${U% *}"
+frame "systemd"; systemctl --version 2>/dev/null
 frame "machine-id"; show /etc/machine-id
 frame "swap"; [ ! -f /proc/swaps ] || { read -r l; while read -r l; do echo "$l"; done; } </proc/swaps
 frame "cgroup"; [ -f /sys/fs/cgroup/cgroup.controllers ] && echo v2 || echo v1
