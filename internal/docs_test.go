@@ -81,17 +81,23 @@ func TestPagesAreUpToDate(t *testing.T) {
 	}
 }
 
-// refusalTable renders feature.Table.
+// refusalTable renders feature.Table and feature.ByVersion.
 func refusalTable() string {
 	out := "| Cluster or host | Not supported |\n|---|---|\n"
-	for _, kind := range feature.Table {
+	row := func(name string, refuses map[feature.Feature]string) {
 		var names []string
-		for f := range kind.Refuses {
+		for f := range refuses {
 			names = append(names, string(f))
 		}
 		slices.Sort(names)
 		list := strings.Join(names, "; ")
-		out += fmt.Sprintf("| %s | %s |\n", kind.Name, strings.ToUpper(list[:1])+list[1:])
+		out += fmt.Sprintf("| %s | %s |\n", name, strings.ToUpper(list[:1])+list[1:])
+	}
+	for _, kind := range feature.Table {
+		row(kind.Name, kind.Refuses)
+	}
+	for _, versions := range feature.ByVersion {
+		row(versions.Name, versions.Refuses)
 	}
 	return out
 }

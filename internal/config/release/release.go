@@ -2,6 +2,7 @@ package release
 
 import (
 	_ "embed"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -10,6 +11,9 @@ import (
 
 // Default is the version of Kubernetes for new clusters.
 const Default = "v1.37.3"
+
+// OldestEtcdWithLearners is the first minor version of etcd in which a member can join without a vote.
+const OldestEtcdWithLearners = "3.4"
 
 // OldestCreatable is the oldest minor version for new clusters. Older clusters can only be adopted.
 const OldestCreatable = 33
@@ -56,6 +60,16 @@ func Known() (out []string) {
 		out = append(out, row[0])
 	}
 	return out
+}
+
+// Latest returns the newest known minor version of Kubernetes.
+func Latest() string { return latest }
+
+var latest = slices.MaxFunc(Known(), Compare)
+
+// TooNew reports whether a version of Kubernetes belongs to a later minor version than any that is known.
+func TooNew(version string) bool {
+	return strings.HasPrefix(Series(version), "1.") && Minor(version) > Minor(latest)
 }
 
 // Set returns the component versions that go with a minor version of Kubernetes, or nil if that is unknown.

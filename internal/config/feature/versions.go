@@ -1,0 +1,82 @@
+package feature
+
+import (
+	"fmt"
+
+	"quorate.dev/quorate/internal/config/release"
+)
+
+// Operations that depend on the version of Kubernetes, for VersionRefusal.
+const (
+	Manage      Feature = "all operations"
+	Create      Feature = "creating a cluster"
+	AddNode     Feature = "adding a node, except in a restore onto new hosts"
+	UpgradeFrom Feature = "upgrading to the next minor version"
+	UpgradeTo   Feature = "upgrading to that minor version"
+)
+
+// Versions is a range of versions of Kubernetes or etcd.
+type Versions struct {
+	Name     string // as in the manual
+	includes func(version string) bool
+	Refuses  map[Feature]string // the messages, as format strings that take the version
+}
+
+const (
+	oldClusters  = "docs/old-clusters.md"
+	joinManually = "join it the same way as the other nodes and run quorate adopt again"
+	unknown      = "Kubernetes %s is newer than any minor version that this release of quorate knows"
+)
+
+// ByVersion lists what each range of versions refuses. After a change, run go test ./internal -run TestPages -update.
+var ByVersion = []Versions{
+	before(release.Adoption, map[Feature]string{
+		Manage: "Kubernetes %s is older than " + release.Adoption.String() + ", the oldest version that quorate supports",
+	}),
+	before(release.NewNodes, map[Feature]string{
+		AddNode: "quorate cannot add a node to Kubernetes %s; take it out of the file until the cluster runs " + release.NewNodes.String() +
+			" (see " + oldClusters + "), or " + joinManually,
+	}),
+	before(release.Upgrades, map[Feature]string{
+		UpgradeFrom: "quorate cannot upgrade %s to another minor version (" + oldClusters + " describes the manual upgrade to " +
+			release.Upgrades.String() + ")",
+	}),
+	before(release.OldestCreatable, map[Feature]string{
+		Create: "quorate can adopt %s clusters, but not create them",
+	}),
+	{"Kubernetes after " + release.Latest(), release.TooNew, map[Feature]string{
+		Create:    unknown + ", so it can only adopt such a cluster",
+		UpgradeTo: unknown + ", so that upgrade needs a newer quorate",
+		AddNode:   unknown + ", so it cannot add a node; take it out of the file, use a newer quorate, or " + joinManually,
+	}},
+	etcdBefore(release.OldestEtcdWithLearners, map[Feature]string{
+		AddMember: "etcd %s has no learners, so quorate cannot add a member safely; take the host out of the file until you have " +
+			"upgraded etcd to " + release.OldestEtcdWithLearners + " (see " + oldClusters + ")",
+	}),
+}
+
+func before(first release.Since, refuses map[Feature]string) Versions {
+	return Versions{"Kubernetes before " + first.String(), between("1.0", first.String()), refuses}
+}
+
+func etcdBefore(first string, refuses map[Feature]string) Versions {
+	return Versions{"etcd before " + first, between("3.0", first), refuses}
+}
+
+// between selects the minor versions from one up to, but not including, another.
+func between(from, end string) func(string) bool {
+	return func(version string) bool {
+		return release.Compare(release.Series(version), from) >= 0 && release.Compare(release.Series(version), end) < 0
+	}
+}
+
+// VersionRefusal returns why a version of Kubernetes or etcd does not support the feature. It returns "" if it does, or if the version
+// could not be read.
+func (f Feature) VersionRefusal(version string) string {
+	for _, row := range ByVersion {
+		if message, refused := row.Refuses[f]; refused && row.includes(version) {
+			return fmt.Sprintf(message, version)
+		}
+	}
+	return ""
+}
