@@ -87,7 +87,7 @@ func restClient(url string, tr http.RoundTripper) (*rest.RESTClient, error) {
 		UserAgent:     "quorate",
 		QPS:           -1, // the server does the rate limiting
 		ContentConfig: rest.ContentConfig{NegotiatedSerializer: serializer.NewCodecFactory(scheme).WithoutConversion()},
-	}, &http.Client{Transport: tr})
+	}, &http.Client{Transport: olderServers{tr}})
 }
 
 // Close ends the client's connections; the host stays open.

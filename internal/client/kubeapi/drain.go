@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -65,6 +66,15 @@ func cameBack(p *corev1.Pod, node NodeStatus) bool {
 	tolerates := func(t corev1.Toleration) bool { return t.ToleratesTaint(klog.Background(), cordon, false) }
 	return !node.LeavingSince.IsZero() && !p.CreationTimestamp.Time.Before(node.LeavingSince) && p.DeletionTimestamp == nil &&
 		metav1.GetControllerOf(p) != nil && slices.ContainsFunc(p.Spec.Tolerations, tolerates)
+}
+
+// leavingSince returns when quorate marked a node as leaving. Old servers track no managed fields, but the cordon's taint has a time.
+func leavingSince(n corev1.Node) time.Time {
+	cordon, _ := lists.Find(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeUnschedulable })
+	if len(n.ManagedFields) == 0 && n.Annotations[leavingKey] == byUs && cordon.TimeAdded != nil {
+		return cordon.TimeAdded.Time
+	}
+	return changedAt(n.ManagedFields, leavingKey)
 }
 
 // Movable reports whether draining its node evicts a pod.
@@ -137,8 +147,7 @@ func (c *Client) DryRunEviction(ctx context.Context, p Pod) (Refusal, error) {
 }
 
 func (c *Client) evict(ctx context.Context, p Pod, options *metav1.DeleteOptions) (Refusal, error) {
-	body, err := json.Marshal(&policyv1.Eviction{
-		TypeMeta:      metav1.TypeMeta{APIVersion: "policy/v1", Kind: "Eviction"},
+	body, err := json.Marshal(&policyv1.Eviction{ // without an apiVersion, the server assumes the one that it has
 		ObjectMeta:    metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name},
 		DeleteOptions: options,
 	})

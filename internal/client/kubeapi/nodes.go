@@ -59,7 +59,7 @@ func StatusOf(n corev1.Node) NodeStatus {
 		Version: n.Status.NodeInfo.KubeletVersion, Labels: n.Labels, Taints: n.Spec.Taints, Settings: n.Annotations[settingsKey]}
 	s.Leaving, s.GivenUp = n.Annotations[leavingKey] != "", n.Annotations[givenUpKey] != ""
 	if s.Leaving {
-		s.LeavingSince = changedAt(n.ManagedFields, leavingKey)
+		s.LeavingSince = leavingSince(n)
 	}
 	s.Cordoned = s.Unschedulable && n.Annotations[leavingKey] != byUs
 	if s.Ready = ready(n); !s.Ready {
@@ -96,7 +96,8 @@ func unready(n corev1.Node) string {
 	for _, c := range n.Status.Conditions {
 		switch {
 		case c.Type != corev1.NodeReady:
-		case strings.Contains(c.Message, "cni plugin not initialized") || strings.Contains(c.Message, "no CNI configuration"):
+		case strings.Contains(c.Message, "cni plugin not initialized") || strings.Contains(c.Message, "no CNI configuration") ||
+			strings.Contains(c.Message, "cni config uninitialized"):
 			return NoPlugin
 		case c.Status == corev1.ConditionUnknown:
 			return "its kubelet is not reporting"

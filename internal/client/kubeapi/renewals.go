@@ -8,6 +8,7 @@ import (
 
 	certificates "k8s.io/api/certificates/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
@@ -41,7 +42,8 @@ func (c *Client) RequestRenewal(ctx context.Context, name string, old, request [
 // Renewals returns the pending requests.
 func (c *Client) Renewals(ctx context.Context) (out []Renewal, err error) {
 	var all certificates.CertificateSigningRequestList
-	if err := c.Read(ctx, requestsPath, map[string]string{"fieldSelector": "spec.signerName=" + renewalSigner}, &all); err != nil {
+	err = c.Read(ctx, requestsPath, map[string]string{"fieldSelector": "spec.signerName=" + renewalSigner}, &all)
+	if err != nil && !apierrors.IsBadRequest(err) { // a server without signer names rejects the selector, and has no such requests
 		return nil, err
 	}
 	for _, r := range all.Items {

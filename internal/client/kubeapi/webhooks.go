@@ -87,12 +87,12 @@ func UnavailableWebhooks(ctx context.Context, get Getter) (out []Webhook, err er
 
 // available reports whether a Service has a ready endpoint or points outside the cluster.
 func available(ctx context.Context, get Getter, namespace, name string) (bool, error) {
-	ready, err := List(ctx, get, "/apis/discovery.k8s.io/v1/namespaces/"+namespace+"/endpointslices",
-		map[string]string{"labelSelector": discovery.LabelServiceName + "=" + name}, func(s discovery.EndpointSlice) bool {
-			return slices.ContainsFunc(s.Endpoints, func(e discovery.Endpoint) bool { return e.Conditions.Ready == nil || *e.Conditions.Ready })
-		})
-	if err != nil || len(ready) > 0 {
-		return len(ready) > 0, err
+	all, err := EndpointSlices(ctx, get, namespace, name)
+	ready := slices.ContainsFunc(all, func(s discovery.EndpointSlice) bool {
+		return slices.ContainsFunc(s.Endpoints, func(e discovery.Endpoint) bool { return e.Conditions.Ready == nil || *e.Conditions.Ready })
+	})
+	if err != nil || ready {
+		return ready, err
 	}
 	external, err := List(ctx, get, "/api/v1/namespaces/"+namespace+"/services", map[string]string{"fieldSelector": "metadata.name=" + name},
 		func(s corev1.Service) bool { return s.Spec.ExternalName != "" })
