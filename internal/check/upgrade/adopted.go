@@ -62,7 +62,7 @@ func (l *checker) manifest(id model.HostID, v model.Component, is service.State,
 		l.note(finding.Warning, "flags", "apply "+delay+": 2s and shutdown-watch-termination-grace-period: 1s first, in "+
 			"spec.components.kube-apiserver.extraArgs", "API servers exit before load balancers notice, so some requests may fail")
 	}
-	args := arguments(pod.Flags(), service.IsMigrated)
+	args := arguments(v, pod.Flags())
 	for flag := range want.Made.Flags { // the cluster file overrides these
 		delete(args, flag)
 	}
@@ -88,10 +88,10 @@ func (l *checker) image(is, brought string) {
 }
 
 // arguments returns the flags, except for those that quorate migrates itself.
-func arguments(flags edit.Flags, migrated func(string) bool) map[string]spec.Values {
+func arguments(v model.Component, flags edit.Flags) map[string]spec.Values {
 	args := map[string]spec.Values{}
-	for _, name := range slices.DeleteFunc(flags.Names(), migrated) {
-		args[name] = flags.Get(name)
+	for _, name := range flags.Names() {
+		args[name] = slices.DeleteFunc(flags.Get(name), func(value string) bool { return release.Migrated(v.String(), name, value) })
 	}
 	return args
 }
@@ -114,7 +114,7 @@ func (l *checker) unit(id model.HostID, v model.Component, is service.State) {
 	}
 	flags, f := edit.ReadArguments(is.Argv[1:]), l.ob.Facts[id]
 	file := fmt.Sprintf("%s on %s", flags.One("config"), id)
-	args := arguments(flags, func(flag string) bool { return flag == service.PauseFlag })
+	args := arguments(v, flags)
 	l.flags(in("the flags of %s on %s, and restart it", v, id), v.String(), args, nil)
 	l.configuration(in("%s", file), config)
 	if v == model.Kubelet && f.CgroupV1 && release.Minor(l.To) >= 35 && config["failCgroupV1"] != false &&

@@ -27,20 +27,21 @@ func (l *checker) versions() {
 		}
 	}
 	var old, others []string
+	skew := release.KubeletSkew(to)
 	for id, n := range l.ob.API.Nodes {
 		meets := to
 		if l.ob.Goal.Hosts[id] != nil && len(l.From) > 0 { // it is upgraded in time for the later versions
 			meets = min(to, release.Minor(l.From[0])+1)
 		}
-		if is := release.Minor(n.Version); is > 0 && is < meets-release.KubeletSkew {
-			old = append(old, n.Name+" ("+n.Version+")")
+		if is := release.Minor(n.Version); is > 0 && is < meets-release.KubeletSkew(meets) {
+			old, skew = append(old, n.Name+" ("+n.Version+")"), min(skew, release.KubeletSkew(meets))
 		} else if l.ob.Goal.Hosts[id] == nil && n.Version != l.To {
 			others = append(others, n.Name)
 		}
 	}
 	if len(old) > 0 {
 		l.note(finding.Error, "nodes", "upgrade or remove these nodes first", "kubelets would be more than %d minor versions behind: %s",
-			release.KubeletSkew, some(old))
+			skew, some(old))
 	}
 	if len(others) > 0 {
 		l.note(finding.Warning, "nodes", "upgrade these nodes manually afterwards",

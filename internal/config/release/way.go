@@ -13,11 +13,27 @@ func (s Target) String() string {
 	return strings.TrimSuffix("Kubernetes "+s.Kubernetes+", etcd "+s.Etcd, ", etcd ")
 }
 
-// KubeletSkew is the number of minor versions by which the kubelet and kube-proxy may be older than an API server.
-const KubeletSkew = 3
+// widerSkew is the first API server that supports kubelets three minor versions older.
+const widerSkew = 28
+
+// KubeletSkew returns the number of minor versions by which the kubelet and kube-proxy may be older than an API server's minor version.
+func KubeletSkew(apiServer int) int {
+	if apiServer < widerSkew {
+		return 2
+	}
+	return 3
+}
+
+// SoundEtcd is the first patch of etcd 3.5 whose members stay consistent after a crash. Its /health can also leave quorum out.
+const SoundEtcd = "3.5.3"
+
+// UnsoundEtcd reports whether a version is one of the patches before SoundEtcd.
+func UnsoundEtcd(version string) bool {
+	return Series(version) == Series(SoundEtcd) && Compare(version, SoundEtcd) < 0
+}
 
 // etcdLeaves holds the patch that all members need before any moves to the next minor version, according to etcd's upgrade guides.
-var etcdLeaves = map[string]string{"3.5": "3.5.32", "3.6": "3.6.11"}
+var etcdLeaves = map[string]string{"3.4": "3.4.0", "3.5": "3.5.32", "3.6": "3.6.11"}
 
 // EtcdLeaves returns the oldest patch of a version's minor version from which etcd can be upgraded to the next, or "" if no such upgrade
 // is known.
@@ -44,13 +60,17 @@ func Path(from, to Target, through []string) (out []Target) {
 	return out
 }
 
-// etcdWay returns the newest patch of each minor version before to, followed by to.
+// etcdWay returns the newest patch of each minor version before to, followed by to. It leaves out 3.4, any patch of which can be
+// upgraded, so that etcd moves to 3.5 with the first target, as it does with kubeadm.
 func etcdWay(at, to string) (out []string) {
 	for Compare(Series(at), Series(to)) < 0 && EtcdLeaves(at) != "" {
 		if newest := Newest("etcd", at); Compare(at, newest) < 0 {
 			at = newest
 		}
-		out, at = append(out, at), fmt.Sprintf("3.%d", Minor(at)+1)
+		if Compare(at, SoundEtcd) >= 0 {
+			out = append(out, at)
+		}
+		at = fmt.Sprintf("3.%d", Minor(at)+1)
 	}
 	return append(out, to)
 }

@@ -35,7 +35,7 @@ func (m Made) Edit(name, text string) (string, bool) {
 			return "", false
 		}
 	}
-	if pod, err = SetImage(pod, m.Image); err != nil {
+	if pod, err = SetImage(pod, name, m.Image); err != nil {
 		return "", false
 	}
 	after := m.found(manifestOf(pod.Text(), name))

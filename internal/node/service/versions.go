@@ -6,15 +6,10 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/config/release"
-	"quorate.dev/quorate/internal/node/edit"
 )
 
 //go:embed foundversions.sh
 var adoptedProbe string
-
-// PauseFlag is a flag that kubeadm used to pass to every kubelet. It has had no effect since 1.29, and prevents the kubelet of 1.35 from
-// starting.
-const PauseFlag = "pod-infra-container-image"
 
 // withAdopted adds the version, configuration file and arguments that the probe found for an adopted service.
 func (s State) withAdopted(frames map[string]string, unit string) State {
@@ -65,41 +60,6 @@ func versionOf(text, name, running string) (version string, fromRuntime bool) {
 		}
 	}
 	return ImageVersion(image), false
-}
-
-// These are flags that kubeadm up to 1.33 passes to etcd, and that etcd 3.6 has renamed.
-const (
-	corruptCheck   = "experimental-initial-corrupt-check"
-	notifyInterval = "experimental-watch-progress-notify-interval"
-)
-
-// IsMigrated reports whether a flag is one of kubeadm's that an upgrade renames or removes when the new version lacks it.
-func IsMigrated(flag string) bool {
-	return flag == PauseFlag || flag == corruptCheck || flag == notifyInterval
-}
-
-// SetImage changes a manifest's image, and migrates those of kubeadm's etcd flags that the new version lacks.
-func SetImage(pod edit.Pod, image string) (edit.Pod, error) {
-	if pod.Image() == image {
-		return pod, nil
-	}
-	pod, err := pod.SetImage(image)
-	set := func(flag string, values ...string) {
-		if err == nil {
-			pod, err = pod.Set(flag, values...)
-		}
-	}
-	had := pod.Flags()
-	lost := func(flag string) bool { return had.Has(flag) && release.Lost("etcd", ImageVersion(image), flag) }
-	if lost(corruptCheck) {
-		set("feature-gates", strings.Join(append(had.List("feature-gates"), "InitialCorruptCheck="+had.One(corruptCheck)), ","))
-		set(corruptCheck)
-	}
-	if lost(notifyInterval) {
-		set(strings.TrimPrefix(notifyInterval, "experimental-"), had.One(notifyInterval))
-		set(notifyInterval)
-	}
-	return pod, err
 }
 
 // MadeVersion returns the observed version of a static pod, including the version that it emulates, unless the user set that flag.

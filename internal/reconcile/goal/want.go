@@ -35,7 +35,7 @@ func (g *Goal) skipKubeletVersions() {
 	}
 	for _, id := range g.Want.IDs() {
 		if g.Want.PodsCanMove(id) {
-			g.Want.Edit(id, func(h *model.Host) { h.OldestKubelet = next - release.KubeletSkew })
+			g.Want.Edit(id, func(h *model.Host) { h.OldestKubelet = next - release.KubeletSkew(next) })
 		}
 	}
 }

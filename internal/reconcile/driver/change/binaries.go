@@ -55,12 +55,12 @@ func ReplaceBinary(ctx context.Context, e remote.Env, r Request, v model.Compone
 		return fmt.Errorf("%w: %s starts %s; change it to start %s directly, then apply again",
 			remote.ErrBlocked, e.Goal.Layout.Service(v), unit.Binary(), v)
 	}
-	if unit.Flags().Has(service.PauseFlag) {
-		edited, err := unit.Set(service.PauseFlag)
-		if err != nil {
-			return fmt.Errorf("remove --%s from %s: %w", service.PauseFlag, v, err)
-		}
-		if err := remote.Write(ctx, e, unit.Edited(edited, false)); err != nil {
+	edited, err := service.MigrateFlags(unit.Unit, v.String(), desired)
+	if err != nil {
+		return err
+	}
+	if files := unit.Edited(edited, false); len(files) > 0 {
+		if err := remote.Write(ctx, e, files); err != nil {
 			return err
 		}
 	}

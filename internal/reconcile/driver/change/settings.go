@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/remote"
@@ -95,14 +96,8 @@ func WithAPIServers(e remote.Env, r Request, text string) (string, error) {
 	return b.Text(), err
 }
 
-// flagged is an adopted manifest or unit.
-type flagged[T any] interface {
-	Flags() edit.Flags
-	Set(name string, values ...string) (T, error)
-}
-
 // WithEncryption points an adopted API server to an encryption configuration that quorate has written, unless it names one already.
-func WithEncryption[T flagged[T]](e remote.Env, id model.HostID, server T) (T, error) {
+func WithEncryption[T service.Flagged[T]](e remote.Env, id model.HostID, server T) (T, error) {
 	if e.Have.Hosts[id].Keyring.Generations[model.EncryptionKey] == 0 || server.Flags().Has(component.EncryptionFlag) {
 		return server, nil
 	}

@@ -42,7 +42,7 @@ func editManifest(ctx context.Context, e remote.Env, r change.Request, h *goal.H
 	}
 	pod, err := edit.ReadPod(string(text))
 	if err == nil {
-		pod, err = service.SetImage(pod, service.Retagged(pod.Image(), svc.Made.Image))
+		pod, err = service.SetImage(pod, v.String(), service.Retagged(pod.Image(), svc.Made.Image))
 	}
 	for _, flag := range slices.Sorted(maps.Keys(svc.Made.Flags)) {
 		if err == nil {
