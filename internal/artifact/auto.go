@@ -57,7 +57,7 @@ func (e NoSourceError) Error() string {
 
 // Fetch returns the named binaries.
 func (a *Auto) Fetch(ctx context.Context, v Versions, arch string, names []string, progress func(Event)) ([]File, error) {
-	return eachComponent(names, func(c string, names []string) (map[string]File, error) {
+	return eachComponent(v, names, func(c string, v Versions, names []string) (map[string]File, error) {
 		if v.Get(c) == "" { // quorate's own, which is not published
 			return byName(a.modules.Fetch(ctx, v, arch, names, progress))
 		}
@@ -172,7 +172,7 @@ func (a *Auto) get(ctx context.Context, component string, v Versions, arch strin
 			return all, err
 		}
 	}
-	if a.conda.has(component, arch) && (component != "coredns" || version == condaDNS) && !a.pinned && ctx.Err() == nil {
+	if a.conda.has(component, arch) && takenFromConda(component, version) && !a.pinned && ctx.Err() == nil {
 		_, all, err := a.conda.fetch(ctx, component, "=="+version, arch, progress)
 		if err == nil {
 			return all, nil
@@ -263,13 +263,13 @@ func (s *Store) newest(names []string, serves func(Entry) bool) (map[string]File
 // Missing lists the components and images, with their versions, that the store lacks for an architecture. It downloads and builds
 // nothing.
 func (s *Store) Missing(v Versions, arch string, of Needed) (list []string, err error) {
-	order, groups, err := byComponent(of.Binaries)
+	groups, err := byComponent(v, of.Binaries)
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range order {
-		version := strings.TrimPrefix(v.Get(c), "v")
-		if have, err := s.programs(c, version, arch, groups[c]); err != nil {
+	for _, g := range groups {
+		c, version := g.component, strings.TrimPrefix(g.v.Get(g.component), "v")
+		if have, err := s.programs(c, version, arch, g.names); err != nil {
 			return nil, err
 		} else if have == nil {
 			list = append(list, c+" "+version)

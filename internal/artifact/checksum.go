@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"path"
 	"regexp"
 	"strings"
@@ -45,6 +46,21 @@ func (u *Upstream) checksum(ctx context.Context, url, name string) (string, erro
 		return "", fmt.Errorf("%s contains no SHA-256 for %s", url, name)
 	}
 	return sum, nil
+}
+
+// digestAt returns the SHA-256 of the project's own copy of a file. That trusts the same server as a checksum file beside it would.
+func (u *Upstream) digestAt(ctx context.Context, url string) (string, error) {
+	f, err := os.CreateTemp("", "quorate-download-")
+	if err != nil {
+		return "", err
+	}
+	f.Close()
+	defer os.Remove(f.Name())
+	if _, err := u.attempt(ctx, url, f.Name(), teller("", nil)); err != nil {
+		return "", err
+	}
+	sum, _, err := localfile.Digest(f.Name())
+	return sum, err
 }
 
 func (u *Upstream) small(ctx context.Context, url string) ([]byte, error) {

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"quorate.dev/quorate/internal/config/release"
 )
 
 // condaForge gets Kubernetes' binaries from conda-forge, using the package manager on this machine. They are dynamically linked, and need
@@ -25,6 +27,7 @@ type condaForge struct {
 var condaPackages = map[string][]string{
 	"kubernetes": {"kubernetes-server", "kubernetes-node", "kubernetes-client"},
 	"coredns":    {"coredns"},
+	"etcd":       {"etcd"},
 }
 
 // condaPlatforms has conda's name for each architecture.
@@ -33,6 +36,17 @@ var condaPlatforms = map[string]string{"amd64": "linux-64", "arm64": "linux-aarc
 // condaDNS is the only version of CoreDNS that is taken from conda-forge. It is linked statically, as its image requires, and reads
 // discovery.k8s.io/v1. It is old, so only labs choose it.
 const condaDNS = "1.8.4"
+
+// takenFromConda reports whether conda-forge's build of a version is used. Its etcd is linked statically.
+func takenFromConda(component, version string) bool {
+	switch component {
+	case "coredns":
+		return version == condaDNS
+	case "etcd":
+		return !release.EtcdModules.In(version)
+	}
+	return true
+}
 
 func findConda(store *Store) condaForge {
 	if runtime.GOOS == "linux" {
@@ -80,6 +94,9 @@ func (c condaForge) fetch(ctx context.Context, component, which, arch string, pr
 	all = map[string]File{}
 	r, _ := recipeOf(component) // every component in condaPackages has one
 	for _, p := range r.programs() {
+		if p == "etcdutl" { // those versions have none
+			continue
+		}
 		if all[p], err = c.store.add(p, filepath.Join(root, "bin", p)); err != nil {
 			return "", nil, err
 		}

@@ -21,7 +21,8 @@ type image struct {
 	user     string
 	bare     bool // without the base layer (passwd, /tmp)
 	// tools are binaries from this machine that a local build includes, with their shared libraries.
-	tools []tool
+	tools    []tool
+	iptables bool // it also includes iptables and conntrack, if this machine has them
 }
 
 // OfficialRegistry is where the Kubernetes project publishes its images.
@@ -31,20 +32,32 @@ const OfficialRegistry = "registry.k8s.io"
 var images = []image{
 	{name: "pause", ref: func(v Versions) string { return OfficialRegistry + "/pause:" + v.Pause },
 		programs: []string{"pause"}, dir: "/", user: "65535:65535", bare: true},
-	{name: "coredns", ref: func(v Versions) string { return OfficialRegistry + "/coredns/coredns:v" + v.CoreDNS },
-		programs: []string{"coredns"}, dir: "/"},
+	{name: "coredns", ref: coreDNSRef, programs: []string{"coredns"}, dir: "/"},
 	{name: "metrics-server", ref: func(v Versions) string {
 		return OfficialRegistry + "/metrics-server/metrics-server:v" + v.MetricsServer
 	},
 		programs: []string{"metrics-server"}, dir: "/", user: "65534"},
 	{name: "quorate-test", ref: func(Versions) string { return TestImage },
 		programs: []string{"quorate-test"}, dir: "/"},
-	{name: "etcd", ref: func(v Versions) string { return OfficialRegistry + "/etcd:" + v.Etcd + "-0" },
-		programs: []string{"etcd", "etcdctl", "etcdutl"}, dir: "/usr/local/bin/"},
+	{name: "etcd", ref: etcdRef, programs: []string{"etcd", "etcdctl", "etcdutl"}, dir: "/usr/local/bin/"},
 	kubeImage("kube-apiserver"), kubeImage("kube-controller-manager"), kubeImage("kube-scheduler"),
-	// A local build has neither iptables nor ipset, so it only supports the nftables mode.
+	// A local build has no ipset, so it does not support the IPVS mode.
 	{name: "kube-proxy", ref: func(v Versions) string { return OfficialRegistry + "/kube-proxy:" + v.Kubernetes },
-		programs: []string{"kube-proxy"}, dir: "/usr/local/bin/", tools: []tool{{"nft", "nftables"}}},
+		programs: []string{"kube-proxy"}, dir: "/usr/local/bin/", tools: []tool{{"nft", "nftables"}}, iptables: true},
+}
+
+func coreDNSRef(v Versions) string {
+	if !release.CoreDNSSubdirectory.In(v.CoreDNS) {
+		return OfficialRegistry + "/coredns:" + v.CoreDNS
+	}
+	return OfficialRegistry + "/coredns/coredns:v" + v.CoreDNS
+}
+
+func etcdRef(v Versions) string {
+	if !release.EtcdImageRevision.In(v.Etcd) {
+		return OfficialRegistry + "/etcd:" + v.Etcd
+	}
+	return OfficialRegistry + "/etcd:" + v.Etcd + "-0"
 }
 
 // kubeImage returns the image of a Kubernetes component.

@@ -48,7 +48,7 @@ func packed(ctx context.Context, s *Store, fetch func(context.Context, Versions,
 		for _, f := range parts[img.name] {
 			recipe = fmt.Appendf(recipe, " %s:%s", f.Name, f.SHA256)
 		}
-		if tools[img.name], err = linked(ctx, img.tools, parts[img.name], arch); err != nil {
+		if tools[img.name], err = linked(ctx, img, parts[img.name], arch); err != nil {
 			return File{}, fmt.Errorf("image %s: %w", img.ref(v), err)
 		}
 		for _, f := range tools[img.name] {
@@ -102,7 +102,7 @@ func (s *Store) imageSet(ctx context.Context, key Key, set string, imgs []image,
 			return File{}, err
 		}
 		if key.Source == "modules" && len(img.tools) > 0 {
-			of.nft = nftVersion(ctx)
+			of.nft, of.iptables = nftVersion(ctx), iptablesFiles() != nil
 		}
 		digest, err := got.Digest()
 		if err != nil {
@@ -134,11 +134,11 @@ func writeTar(path string, list []named, arch string) error {
 	return errors.Join(writeLayout(out, list, arch), out.Close())
 }
 
-// outdated reports whether a set was built with an older imageFormat.
+// outdated reports whether a set was built with an older imageFormat, or before this machine had iptables.
 func (s *Store) outdated(set File) bool {
 	have, _ := s.newest([]string{set.Name}, func(e Entry) bool {
 		r := e.Files[set.Name]
-		return r.SHA256 == set.SHA256 && e.Source == "modules" && r.Format < imageFormat
+		return r.SHA256 == set.SHA256 && e.Source == "modules" && (r.Format < imageFormat || r.NFT != "" && !r.IPTables && iptablesFiles() != nil)
 	})
 	return have != nil
 }
@@ -147,7 +147,7 @@ func (s *Store) outdated(set File) bool {
 func (s *Store) fetch(_ context.Context, v Versions, arch string, names []string, _ func(Event)) (files []File, _ error) {
 	for _, name := range names {
 		c := componentOf(name)
-		have, err := s.programs(c, strings.TrimPrefix(v.Get(c), "v"), arch, []string{name})
+		have, err := s.programs(c, strings.TrimPrefix(v.providing(name).Get(c), "v"), arch, []string{name})
 		if have == nil {
 			return nil, cmp.Or(err, fs.ErrNotExist)
 		}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"quorate.dev/quorate/internal/config/release"
 )
 
 // Modules is a Source that builds binaries from their Go modules with this machine's toolchain. Builds with the same versions, toolchain
@@ -27,7 +29,11 @@ func (m *Modules) Fetch(ctx context.Context, v Versions, arch string, names []st
 	if err != nil {
 		return nil, err
 	}
-	return eachComponent(names, func(c string, names []string) (map[string]File, error) {
+	return eachComponent(v, names, func(c string, v Versions, names []string) (map[string]File, error) {
+		if c == "etcd" && !release.EtcdModules.In(v.Etcd) {
+			return nil, fmt.Errorf("etcd %s cannot be built from Go modules; with artifacts.source: auto, quorate takes it from a bundle, from "+
+				"github.com or a mirror in artifacts.baseURLs, or from conda-forge if micromamba is installed", v.Etcd)
+		}
 		r, err := recipeFor(c, v)
 		if err != nil {
 			return nil, err

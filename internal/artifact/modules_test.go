@@ -73,11 +73,12 @@ func TestModulesRefuses(t *testing.T) {
 		!strings.Contains(err.Error(), "known artifacts: kube-apiserver,") {
 		t.Errorf("an unknown name: %v", err)
 	}
-	if _, err := linked(t.Context(), []tool{{"nftt", "nftables"}}, nil, runtime.GOARCH); err == nil ||
+	if _, err := linked(t.Context(), image{tools: []tool{{"nftt", "nftables"}}}, nil, runtime.GOARCH); err == nil ||
 		!strings.Contains(err.Error(), "apt-get install nftables") || !strings.Contains(err.Error(), "artifacts.source: upstream") {
 		t.Errorf("an image for which a program of the distribution is missing: %v", err)
 	}
-	if _, err := linked(t.Context(), []tool{{"nft", "nftables"}}, nil, "s390x"); err == nil || !strings.Contains(err.Error(), "for s390x") {
+	if _, err := linked(t.Context(), image{tools: []tool{{"nft", "nftables"}}}, nil, "s390x"); err == nil ||
+		!strings.Contains(err.Error(), "for s390x") {
 		t.Errorf("an image for another processor: %v", err)
 	}
 	t.Setenv("PATH", "")
@@ -118,7 +119,8 @@ func TestCgoSaysWhatToInstall(t *testing.T) {
 		!strings.Contains(err.Error(), "apt-get install gcc pkg-config libseccomp-dev") {
 		t.Errorf("without a compiler: %v", err)
 	}
-	if err := cgoReady(t.Context(), "s390x"); err == nil || !strings.Contains(err.Error(), "set CC and PKG_CONFIG_PATH") {
+	if err := cgoReady(t.Context(), "s390x"); err == nil ||
+		!strings.Contains(err.Error(), "set CC and PKG_CONFIG_PATH") {
 		t.Errorf("for another processor: %v", err)
 	}
 }

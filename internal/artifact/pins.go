@@ -39,7 +39,11 @@ func (u *Upstream) expected(ctx context.Context, address, sums string, tell tell
 	if strings.HasPrefix(u.bases[host], "http://") {
 		return "", UnpinnedError{Address: address, From: u.bases[host] + "/" + rest}
 	}
-	tell("checksum", "not pinned; trusting the checksum published at "+u.origins[host]+sums, 0, 0)
+	trusted := "checksum"
+	if sums == "/"+rest {
+		trusted = "file"
+	}
+	tell("checksum", "not pinned; trusting the "+trusted+" published at "+u.origins[host]+sums, 0, 0)
 	sum, err := u.published(ctx, address, sums)
 	switch {
 	case errors.As(err, new(gone)):

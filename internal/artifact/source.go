@@ -52,22 +52,28 @@ var ofAllFlavours = []string{
 // binaries are included so that a recovery can read the log of a stopped member.
 func KubeadmNames() []string { return append([]string{"kubeadm", "kubelet"}, ofAllFlavours...) }
 
-// byComponent groups names by the component they belong to, in the order the
-// components are first named.
-func byComponent(names []string) (order []string, groups map[string][]string, err error) {
-	groups = map[string][]string{}
+// group is the binaries that come from one release of a component.
+type group struct {
+	component string
+	v         Versions
+	names     []string
+}
+
+// byComponent groups names by the release they come from, in the order in which those are first named.
+func byComponent(v Versions, names []string) (groups []group, err error) {
 	for _, n := range names {
-		c := componentOf(n)
+		c, from := componentOf(n), v.providing(n)
 		if c == "" {
 			known := slices.Concat(lists.Map(recipes, recipe.programs)...)
-			return nil, nil, fmt.Errorf("unknown artifact %q; known artifacts: %s", n, strings.Join(known, ", "))
+			return nil, fmt.Errorf("unknown artifact %q; known artifacts: %s", n, strings.Join(known, ", "))
 		}
-		if groups[c] == nil {
-			order = append(order, c)
+		if i := slices.IndexFunc(groups, func(g group) bool { return g.component == c && g.v == from }); i >= 0 {
+			groups[i].names = lists.Add(groups[i].names, n)
+		} else {
+			groups = append(groups, group{c, from, []string{n}})
 		}
-		groups[c] = lists.Add(groups[c], n)
 	}
-	return order, groups, nil
+	return groups, nil
 }
 
 // Parts returns the number of separate fetches for these binaries and image sets. An Event's Component names one of them.
@@ -90,19 +96,22 @@ func componentOf(program string) string {
 	return r.component
 }
 
-// eachComponent calls get once for each component, and returns the named binaries in order.
-func eachComponent(names []string, get func(component string, names []string) (map[string]File, error)) ([]File, error) {
-	order, groups, err := byComponent(names)
+// eachComponent calls get once for each release of a component, and returns the named binaries in order.
+func eachComponent(v Versions, names []string,
+	get func(component string, v Versions, names []string) (map[string]File, error)) ([]File, error) {
+	groups, err := byComponent(v, names)
 	if err != nil {
 		return nil, err
 	}
 	all := map[string]File{}
-	for _, c := range order {
-		files, err := get(c, groups[c])
+	for _, g := range groups {
+		files, err := get(g.component, g.v, g.names)
 		if err != nil {
 			return nil, err
 		}
-		maps.Copy(all, files)
+		for _, n := range g.names {
+			all[n] = files[n]
+		}
 	}
 	return lists.Map(names, func(n string) File { return all[n] }), nil
 }

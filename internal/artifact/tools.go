@@ -29,11 +29,11 @@ type systemFile struct {
 	size     int64
 }
 
-// linked returns the tools, plus the shared libraries and loader that they and the image's own binaries need, sorted by path and without
+// linked returns an image's tools, plus the shared libraries and loader that they and its own binaries need, sorted by path and without
 // duplicates.
-func linked(ctx context.Context, tools []tool, programs []File, arch string) ([]systemFile, error) {
+func linked(ctx context.Context, img image, programs []File, arch string) ([]systemFile, error) {
 	files := map[string]string{}
-	for _, t := range tools {
+	for _, t := range img.tools {
 		if arch != runtime.GOARCH {
 			return nil, fmt.Errorf("it needs %s for %s, and this machine is %s; set artifacts.source: upstream to use the project's own image",
 				t.name, arch, runtime.GOARCH)
@@ -44,6 +44,11 @@ func linked(ctx context.Context, tools []tool, programs []File, arch string) ([]
 		}
 		files["/usr/sbin/"+t.name] = at
 		if err := addLibraries(ctx, files, at); err != nil {
+			return nil, err
+		}
+	}
+	if img.iptables {
+		if err := addIPTables(ctx, files); err != nil {
 			return nil, err
 		}
 	}
@@ -85,7 +90,12 @@ func addLibraries(ctx context.Context, files map[string]string, program string) 
 		return err
 	}
 	files[loader] = loader
-	out, err := exec.CommandContext(ctx, "ldd", program).CombinedOutput()
+	return addDependencies(ctx, files, program)
+}
+
+// addDependencies adds the shared libraries that dynamically linked binaries or libraries need.
+func addDependencies(ctx context.Context, files map[string]string, objects ...string) error {
+	out, err := exec.CommandContext(ctx, "ldd", objects...).CombinedOutput()
 	if strings.TrimSpace(string(out)) == "statically linked" { // it needs the loader alone
 		return nil
 	}
@@ -94,7 +104,7 @@ func addLibraries(ctx context.Context, files map[string]string, program string) 
 		libs, err = libraries(string(out))
 	}
 	if err != nil {
-		return fmt.Errorf("find the libraries of %s: ldd: %w: %s", program, err, strings.TrimSpace(string(out)))
+		return fmt.Errorf("find the libraries of %s: ldd: %w: %s", strings.Join(objects, ", "), err, strings.TrimSpace(string(out)))
 	}
 	for _, l := range libs {
 		files[l] = l
@@ -142,17 +152,6 @@ func (s *Store) NFTOf(image string) (string, error) {
 	return newest.NFT, err
 }
 
-// OnlyNFTables reports whether a set's kube-proxy image was built from source, and so lacks iptables and ipset.
-func (s *Store) OnlyNFTables(set File) (bool, error) {
-	all, err := s.List()
-	for _, l := range all {
-		if l.Record.SHA256 == set.SHA256 && l.Record.NFT != "" {
-			return true, nil
-		}
-	}
-	return false, err
-}
-
 // libraries parses the output of ldd: lines of "NAME => PATH (ADDRESS)", and "PATH (ADDRESS)" for the loader.
 func libraries(text string) ([]string, error) {
 	var out []string
@@ -164,6 +163,7 @@ func libraries(text string) ([]string, error) {
 		case len(w) == 4 && w[1] == "=>" && path.IsAbs(w[2]):
 			out = append(out, w[2])
 		case len(w) == 2 && strings.HasPrefix(w[0], "linux-"): // the vDSO
+		case len(w) == 1 && strings.HasSuffix(w[0], ":"): // the heading for one of several files
 		default:
 			return nil, fmt.Errorf("ldd printed %q", strings.TrimSpace(line))
 		}

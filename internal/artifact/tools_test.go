@@ -27,7 +27,7 @@ func TestLibraries(t *testing.T) {
 // An image with a local binary also contains its dynamic loader and shared libraries.
 func TestImageWithTools(t *testing.T) {
 	testenv.Binary(t, "ldd")
-	files, err := linked(t.Context(), []tool{{"ls", "coreutils"}}, nil, runtime.GOARCH)
+	files, err := linked(t.Context(), image{tools: []tool{{"ls", "coreutils"}}}, nil, runtime.GOARCH)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,7 @@ func (u *Upstream) Checksums(ctx context.Context, v Versions, arch string, of Ne
 		if !ok {
 			continue // quorate's own
 		}
-		address, sums := r.at(strings.TrimPrefix(v.Get(r.component), "v"), arch, program)
+		address, sums := r.at(strings.TrimPrefix(v.providing(program).Get(r.component), "v"), arch, program)
 		if out[address] != "" {
 			continue
 		}
@@ -66,6 +66,9 @@ func (u *Upstream) Checksums(ctx context.Context, v Versions, arch string, of Ne
 // published returns the SHA-256 that the project publishes over HTTPS for the file at address.
 func (u *Upstream) published(ctx context.Context, address, sums string) (string, error) {
 	host, rest, _ := strings.Cut(address, "/")
+	if sums == "/"+rest {
+		return u.digestAt(ctx, u.origins[host]+sums)
+	}
 	return u.checksum(ctx, u.origins[host]+sums, path.Base(rest))
 }
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -94,7 +95,7 @@ func releaseOf(component string) (offer, bool) {
 
 // Fetch downloads the named binaries that are not in the store yet.
 func (u *Upstream) Fetch(ctx context.Context, v Versions, arch string, names []string, progress func(Event)) ([]File, error) {
-	return eachComponent(names, func(c string, names []string) (map[string]File, error) {
+	return eachComponent(v, names, func(c string, v Versions, names []string) (map[string]File, error) {
 		r, ok := releaseOf(c)
 		if !ok {
 			return nil, fmt.Errorf("%s is not published as a file; request its image, or set artifacts.source: modules", c)
@@ -161,9 +162,13 @@ func (r offer) key(version, arch string) Key {
 	return Key{Source: "upstream", Component: r.component, Version: version, Arch: arch, Recipe: r.url}
 }
 
-// at returns the host and path of the file that contains a binary, and the path of its checksum file on that host.
+// at returns the host and path of the file that contains a binary, and the path of its checksum file on that host. For a release that
+// predates such files, that is the path of the file itself.
 func (r offer) at(version, arch, program string) (file, sums string) {
 	fill := strings.NewReplacer("{v}", version, "{arch}", arch, "{name}", program)
+	if !release.PublishesSHA256(r.component, version) {
+		r.sums = r.url
+	}
 	return r.host + fill.Replace(r.url), fill.Replace(r.sums)
 }
 

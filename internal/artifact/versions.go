@@ -85,6 +85,15 @@ func (v Versions) Of(program string) string {
 	return v.Get(componentOf(program))
 }
 
+// providing returns the versions from which a binary is fetched. An old etcd gets the etcdutl of a newer release, which is installed as
+// if it were its own.
+func (v Versions) providing(program string) Versions {
+	if program == "etcdutl" {
+		v.Etcd = release.Etcdutl(v.Etcd)
+	}
+	return v
+}
+
 // Next returns the versions that the emulating binaries come from. Without emulation, it returns v.
 func (v Versions) Next() Versions {
 	v.Kubernetes, v.Ahead = cmp.Or(v.Ahead, v.Kubernetes), ""

@@ -63,7 +63,7 @@ func (b builder) singleImages(file *spec.Cluster, n artifact.Needed) error {
 			return err
 		}
 	}
-	b.OnlyNFTables, err = b.store.OnlyNFTables(b.Images)
+	b.ProxyModes, err = b.store.ProxyModes(b.Images)
 	return err
 }
 

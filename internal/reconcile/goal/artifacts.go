@@ -39,8 +39,8 @@ type Built struct {
 	WorkerImages, AheadImages, PluginImages artifact.File
 	// Single holds individual images, keyed by their name in the cluster. If there are any, nodes import these instead of whole sets.
 	Single map[string]artifact.File
-	// OnlyNFTables is set if the kube-proxy image in Single supports no other proxy mode.
-	OnlyNFTables bool
+	// ProxyModes are the modes that the kube-proxy image in Single supports; nil for all.
+	ProxyModes []string
 	// Subset is artifact.Store.Subset: which images a node lacks is known only when its step runs. If nil, whole sets are imported.
 	Subset func(ctx context.Context, set artifact.File, refs []string) (artifact.File, []string, error)
 }

@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"fmt"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -66,7 +67,7 @@ func (s Images) oneByOne(ctx context.Context, e remote.Env, h *goal.Host, missin
 			return fmt.Errorf("%s needs the image %s, which quorate did not prepare for this run; apply again", s.ID, image)
 		}
 		if mode := h.Inputs.Spec.Network.ProxyMode; s.Want.ImageSource != "" {
-			if image == h.Inputs.ImageKubeProxy && h.Built.OnlyNFTables && mode != "nftables" {
+			if image == h.Inputs.ImageKubeProxy && h.Built.ProxyModes != nil && !slices.Contains(h.Built.ProxyModes, mode) {
 				return fmt.Errorf("%s could not pull %s, and quorate's copy was built from source and does not support the proxy mode %s; "+
 					"let the node pull the image, or set spec.artifacts.source: upstream", s.ID, image, mode)
 			}
