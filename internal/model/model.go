@@ -100,7 +100,19 @@ type NodeState struct {
 	Configured Known[bool] // its pod CIDR and labels are as desired, and quorate has not cordoned it
 	Drained    Known[bool] // quorate has cordoned it, and its pods have been evicted
 	Faltering  bool        // quorate has cordoned it, and its kubelet still reports, but as not Ready
+	Master     Master      // what it has of the master label and taint
+	Obsolete   Master      // in a goal, what it must no longer have of those
 }
+
+// Master is a set of facts about the label and taint node-role.kubernetes.io/master on a node.
+type Master uint8
+
+// The members of Master.
+const (
+	MasterLabel Master = 1 << iota
+	MasterTaint
+	OnlyMasterTaint // it has that taint, and not the control-plane taint
+)
 
 // Host is the state of one machine. Hosts can be compared with ==.
 type Host struct {

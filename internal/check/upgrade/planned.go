@@ -142,7 +142,7 @@ func rejects(ob *observe.Observation, c model.Cluster, id model.HostID, p corev1
 	taints := n.Taints
 	if !exists {
 		if taints = ob.Goal.NodeSettings(id).Taints; !h.Roles.Has(model.Worker) {
-			taints = append(taints, corev1.Taint{Key: kubeapi.ControlPlaneLabel, Effect: corev1.TaintEffectNoSchedule})
+			taints = append(taints, kubeapi.ControlPlaneTaints(ob.Goal.Artifacts.Versions.Kubernetes)...)
 		}
 	}
 	for _, t := range taints {

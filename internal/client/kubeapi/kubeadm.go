@@ -5,6 +5,9 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/util/retry"
+
+	"quorate.dev/quorate/internal/config/release"
 )
 
 const (
@@ -21,9 +24,13 @@ func (c *Client) KubeadmConfiguration(ctx context.Context) ([]byte, error) {
 	return []byte(m[kubeadmKey]), nil
 }
 
-// EditConfigMap changes one key, unless the object is modified concurrently. It returns fs.ErrNotExist if there is no such
+// EditConfigMap changes one key, and starts over if the object is modified concurrently. It returns fs.ErrNotExist if there is no such
 // ConfigMap.
 func (c *Client) EditConfigMap(ctx context.Context, namespace, name, key string, edit func(old []byte) ([]byte, error)) error {
+	return retry.RetryOnConflict(retry.DefaultRetry, func() error { return c.editConfigMap(ctx, namespace, name, key, edit) })
+}
+
+func (c *Client) editConfigMap(ctx context.Context, namespace, name, key string, edit func(old []byte) ([]byte, error)) error {
 	path := "/api/v1/namespaces/" + namespace + "/configmaps/" + name
 	var m corev1.ConfigMap
 	if err := c.get(ctx, path, &m); err != nil {
@@ -38,4 +45,19 @@ func (c *Client) EditConfigMap(ctx context.Context, namespace, name, key string,
 	}
 	return c.MergePatch(ctx, path, map[string]any{"metadata": map[string]any{"resourceVersion": m.ResourceVersion},
 		"data": map[string]string{key: string(text)}})
+}
+
+const criSocketKey = "kubeadm.alpha.kubernetes.io/cri-socket"
+
+// SetCRISocket sets the annotation from which kubeadm reads a node's container runtime.
+func (c *Client) SetCRISocket(ctx context.Context, node, socket string) error {
+	return c.MergePatch(ctx, NodePath(node), map[string]any{"metadata": map[string]any{"annotations": map[string]any{criSocketKey: socket}}})
+}
+
+// KubeletConfigMap returns the name of the ConfigMap in kube-system from which a version of kubeadm reads the kubelet's configuration.
+func KubeletConfigMap(version string) string {
+	if release.UnversionedKubeletConfig.In(version) {
+		return "kubelet-config"
+	}
+	return "kubelet-config-" + release.Series(version)
 }

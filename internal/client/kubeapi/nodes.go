@@ -12,10 +12,6 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// ControlPlaneLabel marks control plane nodes; the taint with the same key keeps ordinary pods off them (k8s.io/kubernetes
-// cmd/kubeadm/app/constants). A kubelet may not set this label on its own node (NodeRestriction).
-const ControlPlaneLabel = "node-role.kubernetes.io/control-plane"
-
 // NodeStatus summarizes a Node object.
 type NodeStatus struct {
 	Name          string
@@ -34,7 +30,8 @@ type NodeStatus struct {
 	Cordoned      bool      // someone else has cordoned it, so it stays unschedulable
 	GivenUp       bool      // its drain was abandoned
 
-	Settings string // its annotation; see NodeSettings
+	Settings  string // its annotation; see NodeSettings
+	CRISocket string // according to kubeadm's annotation
 }
 
 // Nodes returns all nodes of the cluster.
@@ -58,6 +55,7 @@ func StatusOf(n corev1.Node) NodeStatus {
 	s := NodeStatus{Name: n.Name, Unschedulable: n.Spec.Unschedulable, PodCIDR: n.Spec.PodCIDR, Since: n.CreationTimestamp.Time,
 		Version: n.Status.NodeInfo.KubeletVersion, Labels: n.Labels, Taints: n.Spec.Taints, Settings: n.Annotations[settingsKey]}
 	s.Leaving, s.GivenUp = n.Annotations[leavingKey] != "", n.Annotations[givenUpKey] != ""
+	s.CRISocket = n.Annotations[criSocketKey]
 	if s.Leaving {
 		s.LeavingSince = leavingSince(n)
 	}
@@ -122,11 +120,6 @@ func (c *Client) SetPodCIDR(ctx context.Context, node, cidr string) error {
 	}
 	return c.failed("set the pod CIDR of "+node,
 		fmt.Errorf("it has %s, which cannot be changed to %s; delete the node and let its kubelet register again", n.Spec.PodCIDR, cidr))
-}
-
-// LabelControlPlane labels a node as a control plane node.
-func (c *Client) LabelControlPlane(ctx context.Context, node string) error {
-	return c.MergePatch(ctx, NodePath(node), map[string]any{"metadata": map[string]any{"labels": map[string]string{ControlPlaneLabel: ""}}})
 }
 
 // DeleteNode deletes the Node object, if it exists.

@@ -81,8 +81,8 @@ type Adopted struct {
 	// root directory, the encryption configuration. With hand-written units, also individual keys, the client certificates that a host
 	// uses to query its own servers, and the load balancer's configuration.
 	Paths map[string]string `json:"paths,omitempty" keys:"pki,etcdData,manifests,etcdLog,ca,caKey,etcdCA,etcdCAKey,frontProxyCA,frontProxyCAKey,serviceAccountKey,serviceAccountPublicKey,encryption,etcdClient,etcdClientKey,apiClient,apiClientKey,loadBalancer,kubeletKubeconfig,kubeletRoot"`
-	// kubeadm's imageRepository, if it is not registry.k8s.io. Nodes that join or are upgraded pull their images from there;
-	// quorate brings those that they cannot pull, under the same names.
+	// kubeadm's imageRepository, if it is not registry.k8s.io (k8s.gcr.io before 1.25). Nodes that join or are upgraded pull their
+	// images from there; quorate brings those that they cannot pull, under the same names.
 	ImageRepository string `json:"imageRepository,omitempty"`
 	// The image of CoreDNS, if it is in another repository. With a tag, upgrades leave CoreDNS at that version.
 	DNSImage string `json:"dnsImage,omitempty"`

@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
+	"quorate.dev/quorate/internal/render/kubeadm"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -138,9 +139,9 @@ func (a *API) takeNodes(nodes []corev1.Node) {
 		if external, has := lists.Find(n.Status.Addresses, func(a corev1.NodeAddress) bool { return a.Type == corev1.NodeExternalIP }); has {
 			is.Address = cmp.Or(is.Address, external.Address) // some cloud providers report no other
 		}
-		_, is.ControlPlane = n.Labels[kubeapi.ControlPlaneLabel]
+		is.ControlPlane = s.IsControlPlane()
 		for _, t := range n.Spec.Taints {
-			is.Tainted = is.Tainted || t.Key == kubeapi.ControlPlaneLabel && t.Effect != corev1.TaintEffectPreferNoSchedule
+			is.Tainted = is.Tainted || kubeapi.IsControlPlaneTaint(t) && t.Effect != corev1.TaintEffectPreferNoSchedule
 		}
 		a.Nodes = append(a.Nodes, is)
 	}
@@ -155,10 +156,19 @@ const (
 	clusterInfo    = "kube-public/cluster-info"
 )
 
+// kubeletsConfigFor returns the kubelets' ConfigMap for the version in a ClusterConfiguration.
+func kubeletsConfigFor(config string) string {
+	cc, _ := kubeadm.Read([]byte(config)) // an error is reported when the file is composed
+	return "kube-system/" + kubeapi.KubeletConfigMap(cc.KubernetesVersion)
+}
+
 // configMaps reads kubeadm's ConfigMaps. A missing one is not an error.
 func (a *API) configMaps(ctx context.Context, c *kubeapi.Client) error {
 	all := map[string]map[string]string{}
 	for _, of := range []string{kubeadmConfig, proxyConfig, kubeletsConfig, clusterInfo} {
+		if of == kubeletsConfig {
+			of = kubeletsConfigFor(all[kubeadmConfig]["ClusterConfiguration"])
+		}
 		var m corev1.ConfigMap
 		namespace, name := path.Split(of)
 		err := c.Read(ctx, path.Join("/api/v1/namespaces", namespace, "configmaps", name), nil, &m)
@@ -175,7 +185,7 @@ func (a *API) takeConfigMaps(all map[string]map[string]string) {
 	a.Kubeadm, a.KubeProxy = all[kubeadmConfig]["ClusterConfiguration"], all[proxyConfig]["config.conf"]
 	a.KubeProxyServer, _ = kubeconfig.Server([]byte(all[proxyConfig]["kubeconfig.conf"])) // a cluster may have no kube-proxy
 	a.PublishedServer, _ = kubeconfig.Server([]byte(all[clusterInfo]["kubeconfig"]))      // or no cluster-info
-	a.Kubelet = all[kubeletsConfig]["kubelet"]
+	a.Kubelet = all[kubeletsConfigFor(a.Kubeadm)]["kubelet"]
 	for key := range all[clusterInfo] {
 		if strings.HasPrefix(key, "jws-kubeconfig-") { // the controller-manager signs for valid tokens only
 			a.Tokens++

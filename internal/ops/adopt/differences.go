@@ -42,7 +42,7 @@ func (m *maker) differences(x Machine) (out []Difference) {
 				note(v.String(), "--%s=%s (in kubeadm's configuration)", name, value)
 			case is:
 				note(v.String(), "--%s=%s; kubeadm's configuration has %s, and kubeadm upgrade would set that", name, value, wanted)
-			case !component.SetByKubeadm(v, name):
+			case !component.SetByKubeadm(v, m.cc.KubernetesVersion, name):
 				note(v.String(), "--%s=%s (in the manifest only: kubeadm upgrade would drop it)", name, value)
 			}
 		}

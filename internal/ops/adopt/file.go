@@ -60,7 +60,7 @@ func (m *maker) compose() error {
 	s.Kubernetes = spec.Kubernetes{Version: cmp.Or(version, m.cc.KubernetesVersion), Flavour: spec.FlavourKubeadm}
 	s.Encryption.Provider, s.Addons.OwnDNS, s.SSH = spec.EncryptionNone, true, m.Options.SSH
 	m.adopted()
-	recordImages(s.Adopted, m.cc)
+	recordImages(s.Adopted, m.cc, s.Kubernetes.Version)
 	m.etcd()
 	m.loadBalancer()
 	m.network()
@@ -68,6 +68,7 @@ func (m *maker) compose() error {
 	m.kubelets()
 	m.keys()
 	m.versions()
+	m.recordDNS()
 	m.hosts()
 	return nil
 }

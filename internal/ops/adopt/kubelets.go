@@ -121,7 +121,8 @@ func (m *maker) kubeletRoot() {
 }
 
 // routineKubeletFlags are flags that a new node gets from quorate or does not need.
-var routineKubeletFlags = []string{"node-ip", "hostname-override", "config-dir", "runtime-cgroups", "client-ca-file", "root-dir", "v"}
+var routineKubeletFlags = []string{"node-ip", "hostname-override", "config-dir", "runtime-cgroups", "client-ca-file", "root-dir", "v",
+	"container-runtime", "network-plugin"}
 
 // portable returns the non-default settings that a new node should get, and the names of the settings that cannot be carried over.
 func (m *maker) portable(config map[string]any) (settings map[string]any, dropped []string) {

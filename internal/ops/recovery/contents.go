@@ -102,7 +102,7 @@ func (c contents) warnings() (all []string) {
 // had.
 func (c *contents) addNode(stored []byte, file *spec.Cluster) {
 	n := kubeapi.DecodeNode(stored)
-	if _, labelled := n.Labels[kubeapi.ControlPlaneLabel]; labelled {
+	if n.IsControlPlane() {
 		c.addresses, c.controlPlanes = append(c.addresses, n.Address), append(c.controlPlanes, n)
 	}
 	if _, gone := file.FoundAndGone()[n.Name]; gone {

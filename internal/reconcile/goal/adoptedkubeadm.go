@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
@@ -126,7 +127,13 @@ func (g *Goal) adoptCerts(h *Host, seen HostTraits, kept func(pki.Cert) bool) {
 		if c.Name == pki.KubeletServer {
 			continue
 		}
-		if as, err := pki.AsFound(c, seen.Certs[c.Path]); kept(c) && !c.OnlyEnd && err == nil {
+		as, err := pki.AsFound(c, seen.Certs[c.Path])
+		// Older clusters have no binding for kubeadm's group. Upgrades keep the group, as they do on adopted nodes.
+		if c.Name == pki.AdminConf &&
+			(!release.ClusterAdminsGroup.In(g.Artifacts.Versions.Kubernetes) || slices.Contains(as.Organizations, pki.MastersGroup)) {
+			c.Organizations = []string{pki.MastersGroup}
+		}
+		if kept(c) && !c.OnlyEnd && err == nil {
 			if g.File.Spec.LoadBalancer.Ours() { // kubeconfigs must point to the endpoint
 				as.Conf = c.Conf
 			}

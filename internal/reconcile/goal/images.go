@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"path"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/release"
@@ -31,6 +32,8 @@ func ImageRef(file *spec.Cluster, v artifact.Versions, image string) (string, er
 		ref = own + ":" + tag
 	case a.ImageRepository != "" && a.ImageRepository != artifact.OfficialRegistry:
 		ref = a.ImageRepository + "/" + path.Base(ref)
+	case a.ImageRepository == "":
+		ref = strings.Replace(ref, artifact.OfficialRegistry, release.Registry(v.Kubernetes), 1)
 	}
 	return service.NormalImage(ref), nil
 }
@@ -39,7 +42,8 @@ func ImageRef(file *spec.Cluster, v artifact.Versions, image string) (string, er
 // empty if nodes import whole sets.
 func SingleImages(file *spec.Cluster, v artifact.Versions, set []string) (map[string]string, error) {
 	unusedEtcd := file.Spec.Etcd.Topology != spec.TopologyStacked
-	if !file.Spec.Origins().AdoptedKubeadm() || !file.Spec.Adopted.OwnImages() && !unusedEtcd {
+	renamed := file.Spec.Adopted.OwnImages() || !release.NewRegistry.In(v.Kubernetes)
+	if !file.Spec.Origins().AdoptedKubeadm() || !renamed && !unusedEtcd {
 		return nil, nil
 	}
 	refs := map[string]string{}

@@ -91,7 +91,7 @@ func (g *Goal) want(h *Host, in component.Inputs) model.Host {
 		if h.Node.ControlPlane {
 			m.Via = model.Is(model.Route{Kind: model.OwnServer})
 		}
-		m.Node = model.NodeState{Registered: model.Is(true), Configured: model.Is(true), Drained: model.Is(false)}
+		m.Node = model.NodeState{Registered: model.Is(true), Configured: model.Is(true), Drained: model.Is(false), Obsolete: g.obsoleteMaster(h)}
 		if g.Bridged() {
 			m.Node.Ready = model.Is(true)
 		}

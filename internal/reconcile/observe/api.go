@@ -165,5 +165,5 @@ func (v APIView) node(g *goal.Goal, id model.HostID, created model.Known[bool]) 
 	}
 	return model.NodeState{Registered: model.Is(true), Ready: model.Is(n.Ready), Configured: model.Is(!n.Leaving && g.NodeFits(id, n)),
 		Drained:   model.Is(n.Leaving && n.Unschedulable && (n.GivenUp || len(v.Moving[id]) == 0)),
-		Faltering: n.Leaving && !n.Ready && !n.Silent}
+		Faltering: n.Leaving && !n.Ready && !n.Silent, Master: n.Master()}
 }

@@ -93,8 +93,7 @@ func (o *Observation) controlPlaneAt(g *goal.Goal, server string) model.HostID {
 
 // isControlPlane reports whether the file or the cluster lists a host as a control plane node.
 func (o *Observation) isControlPlane(g *goal.Goal, id model.HostID) bool {
-	_, labelled := o.API.Nodes[id].Labels[kubeapi.ControlPlaneLabel]
-	return labelled || g.Host(id).Node.ControlPlane || slices.Contains(o.API.Masters, id)
+	return o.API.Nodes[id].IsControlPlane() || g.Host(id).Node.ControlPlane || slices.Contains(o.API.Masters, id)
 }
 
 // repoint explains how to make a workload independent of its fixed server.

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
@@ -119,10 +117,10 @@ func (o *Observation) JoinedByOthers() (notes []string) {
 
 // rolesOf infers a host's roles from its Node and its etcd membership.
 func rolesOf(n kubeapi.NodeStatus, member bool) []string {
-	if _, is := n.Labels[kubeapi.ControlPlaneLabel]; !is && !member {
+	if !n.IsControlPlane() && !member {
 		return []string{spec.RoleWorker}
 	}
-	if n.Name == "" || slices.ContainsFunc(n.Taints, func(t corev1.Taint) bool { return t.Key == kubeapi.ControlPlaneLabel }) {
+	if n.Name == "" || slices.ContainsFunc(n.Taints, kubeapi.IsControlPlaneTaint) {
 		return []string{spec.RoleControlPlane}
 	}
 	return []string{spec.RoleControlPlane, spec.RoleWorker}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
-	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
@@ -93,10 +92,9 @@ func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) 
 		return "", ""
 	}
 	n, there := o.API.Nodes[id]
-	_, was := n.Labels[kubeapi.ControlPlaneLabel]
 	_, member := o.Etcd.Members[id]
 	switch {
-	case there && !was && !member:
+	case there && !n.IsControlPlane() && !member:
 		return "", ""
 	case o.API.Err != nil && slices.ContainsFunc(g.IDs(), func(other model.HostID) bool {
 		return g.Hosts[other].Node.ControlPlane && len(o.Facts[other].Files[at.CA.Key])+len(o.Facts[other].Files[at.SAKey]) > 0

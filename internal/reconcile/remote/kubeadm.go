@@ -7,7 +7,10 @@ import (
 	"path"
 	"strings"
 
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/render/kubeadm"
 )
 
 // KubeadmConfig returns the configuration of an adopted cluster, which is the input of kubeadm's phases; nil if quorate generates that.
@@ -58,4 +61,14 @@ func RestoredKubeadm(ctx context.Context, e Env) ([]byte, error) {
 		}
 	}
 	return nil, errors.New("no restore onto new hosts is in progress")
+}
+
+// SetAPIEndpoint updates a node's entry in kubeadm's ClusterStatus, if the cluster has one. An empty address removes the entry.
+func SetAPIEndpoint(ctx context.Context, e Env, c *kubeapi.Client, node, address string) error {
+	if !e.Goal.Layout.Origins.AdoptedKubeadm() || release.NoClusterStatus.In(e.Goal.Artifacts.Versions.Kubernetes) {
+		return nil
+	}
+	return c.EditConfigMap(ctx, "kube-system", "kubeadm-config", "ClusterStatus", func(old []byte) ([]byte, error) {
+		return kubeadm.WithAPIEndpoint(old, node, address, e.Goal.Layout.APIServer.Port)
+	})
 }

@@ -38,7 +38,7 @@ func Rules() []plan.Rule {
 		addons.Rule,
 		certs.PublishRule,
 		endpoint.ProxyRule, each(endpoint.RetireRule), each(endpoint.RetireSharedRule), each(endpoint.KubeVIPRule),
-		each(nodes.ConfigureRule),
+		each(nodes.ConfigureRule), each(nodes.MasterRule),
 		timer.Rule, each(timer.RecorderRule),
 		recovery.FinishRule,
 		nodes.LeaveRule, nodes.ForgetRule,

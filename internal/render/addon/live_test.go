@@ -181,7 +181,7 @@ func (l *live) nodes(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		if err := errors.Join(c.SetPodCIDR(ctx, "w1", "10.244.3.0/24"), c.LabelControlPlane(ctx, "w1")); err != nil {
+		if err := errors.Join(c.SetPodCIDR(ctx, "w1", "10.244.3.0/24"), c.LabelControlPlane(ctx, "w1", "v1.36.3")); err != nil {
 			t.Fatal(err)
 		}
 	}

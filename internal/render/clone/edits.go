@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/render/component"
@@ -42,6 +43,8 @@ var tunable = map[string]string{
 	"leader-elect":                    `true`,
 	"allocate-node-cidrs":             `true`,
 	"bind-address":                    `127\.0\.0\.1|::1`,
+	"insecure-port":                   `0`,
+	"port":                            `0`,
 	"snapshot-count":                  `10000`,
 	"listen-metrics-urls":             `http://(127\.0\.0\.1|\[::1\]):2381`,
 }
@@ -74,7 +77,7 @@ func (p Pair) Edits(v model.Component, manifest string, cc kubeadm.Stored) (Edit
 	for _, name := range flags.Names() {
 		values := flags.Get(name)
 		ofOneHost := slices.Contains(own[v], name) && len(cc.Flag(v.String(), name)) > 0 // the configuration has the first host's value
-		if !portable(v, name, values) && !otherNetwork(cc, name, values) && !ofOneHost {
+		if !portable(v, cc.KubernetesVersion, name, values) && !otherNetwork(cc, name, values) && !ofOneHost {
 			continue
 		}
 		if v == model.Etcd && name == "name" && p.From.Name != p.To.Name {
@@ -98,11 +101,11 @@ func (p Pair) Edits(v model.Component, manifest string, cc kubeadm.Stored) (Edit
 }
 
 // portable reports whether a flag is valid on another host.
-func portable(v model.Component, name string, values []string) bool {
+func portable(v model.Component, version, name string, values []string) bool {
 	if v == model.Etcd && (name == "force-new-cluster" || slices.ContainsFunc(values, path.IsAbs)) {
 		return false
 	}
-	return !component.SetByKubeadm(v, name) || tunable[name] != ""
+	return !component.SetByKubeadm(v, version, name) || tunable[name] != ""
 }
 
 // otherNetwork reports whether a flag has other address ranges than kubeadm would give it.
@@ -170,6 +173,11 @@ func additions(v model.Component, pod corev1.Pod, cc kubeadm.Stored) (volumes []
 			}
 		}
 	}
-	patch, err = json.Marshal(map[string]any{"spec": corev1.PodSpec{Containers: containers, Volumes: used}})
+	fields := map[string]any{"spec": corev1.PodSpec{Containers: containers, Volumes: used}}
+	if !release.KubeadmPatches.In(cc.KubernetesVersion) { // kustomize finds its target by these
+		fields["apiVersion"], fields["kind"] = "v1", "Pod"
+		fields["metadata"] = map[string]string{"name": v.String(), "namespace": "kube-system"}
+	}
+	patch, err = json.Marshal(fields)
 	return volumes, patch, err
 }

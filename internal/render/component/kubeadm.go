@@ -238,10 +238,7 @@ func kubeadmInit(in Inputs) (kubeadm.InitConfiguration, error) {
 	if err != nil {
 		return kubeadm.InitConfiguration{}, fmt.Errorf("port of the API server: %w", err)
 	}
-	taints := []corev1.Taint{}
-	if in.tainted() {
-		taints = append(taints, controlPlaneTaint)
-	}
+	taints := append([]corev1.Taint{}, in.taints()...)
 	var patches *kubeadm.Patches
 	if len(in.Patches) > 0 {
 		patches = &kubeadm.Patches{Directory: in.Layout.Kubelet.Patches}
@@ -255,10 +252,13 @@ func kubeadmInit(in Inputs) (kubeadm.InitConfiguration, error) {
 	}), nil
 }
 
-var controlPlaneTaint = corev1.Taint{Key: kubeapi.ControlPlaneLabel, Effect: corev1.TaintEffectNoSchedule}
-
-// tainted reports whether Self gets the control plane taint.
-func (c Inputs) tainted() bool { return c.Self.ControlPlane && !c.Self.Worker }
+// taints returns the taints with which Self registers.
+func (c Inputs) taints() []corev1.Taint {
+	if !c.Self.ControlPlane || c.Self.Worker {
+		return nil
+	}
+	return kubeapi.ControlPlaneTaints(c.Spec.Kubernetes.Version)
+}
 
 // noFlexVolume is the first version whose kubeadm does not mount the directory of FlexVolume drivers into the controller manager.
 const noFlexVolume = "v1.36"

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
@@ -34,8 +35,16 @@ var kubeadmOwn = map[model.Component][]string{
 	model.Scheduler: strings.Fields(`bind-address leader-elect kubeconfig authentication-kubeconfig authorization-kubeconfig`),
 }
 
-// SetByKubeadm reports whether kubeadm sets a component's flag by itself.
-func SetByKubeadm(v model.Component, flag string) bool { return slices.Contains(kubeadmOwn[v], flag) }
+// SetByKubeadm reports whether a version of kubeadm sets a component's flag by itself.
+func SetByKubeadm(v model.Component, version, flag string) bool {
+	switch flag {
+	case "service-account-signing-key-file", "service-account-issuer":
+		return release.KubeadmSigningKey.In(version)
+	case "insecure-port", "port": // only older versions have them
+		return true
+	}
+	return slices.Contains(kubeadmOwn[v], flag)
+}
 
 // kubeadmWants returns the flags that depend on the cluster file, as kubeadm writes them.
 func kubeadmWants(in Inputs, v model.Component) map[string]string {

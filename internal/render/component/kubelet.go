@@ -13,10 +13,12 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Kubelet renders the kubelet of every node. Its first client certificate comes from KubeletClientFiles, and it rotates that by itself.
@@ -136,13 +138,13 @@ const kubeadmFlags = "KUBELET_KUBEADM_ARGS"
 func kubeadmKubeletFiles(in Inputs, serving []string) ([]service.File, error) {
 	at := in.Layout.Kubelet
 	flags := []string{"--hostname-override=" + in.Self.Name, "--node-ip=" + in.Self.Addresses()}
-	if in.tainted() {
-		flags = append(flags, "--register-with-taints="+controlPlaneTaint.ToString())
+	if taints := lists.Map(in.taints(), func(t corev1.Taint) string { return t.ToString() }); len(taints) > 0 {
+		flags = append(flags, "--register-with-taints="+strings.Join(taints, ","))
 	}
 	if at.Data != "" {
 		flags = append(flags, "--root-dir="+at.Data)
 	}
-	flags = append(flags, serving...)
+	flags = slices.Concat(flags, runtimeFlags(in), serving)
 	extra := in.extra("kubelet")
 	for _, name := range slices.Sorted(maps.Keys(extra)) {
 		for _, value := range service.Each(extra[name]) {
@@ -165,6 +167,19 @@ func kubeadmKubeletFiles(in Inputs, serving []string) ([]service.File, error) {
 			service.StampEnv + "=" + service.StampMark + "\n")}},
 		{File: host.File{Path: at.Instance, Content: instance}},
 	}, nil
+}
+
+// runtimeFlags returns the flags that describe the container runtime to an older kubelet. The sandbox image is named so that it is not
+// garbage collected, because older runtimes do not pin it.
+func runtimeFlags(in Inputs) (flags []string) {
+	version := in.Spec.Kubernetes.Version
+	if !release.NoDockershim.In(version) {
+		flags = append(flags, "--container-runtime=remote")
+	}
+	if !release.RuntimeEndpointField.In(version) {
+		flags = append(flags, "--container-runtime-endpoint="+in.Layout.Containerd.Endpoint(), "--pod-infra-container-image="+in.ImagePause)
+	}
+	return flags
 }
 
 func kubeletConfiguration(in Inputs) (kubelet.KubeletConfiguration, error) {
@@ -203,7 +218,10 @@ func kubeletConfiguration(in Inputs) (kubelet.KubeletConfiguration, error) {
 	if in.Spec.Hardened() {
 		c.TLSCipherSuites = strongCiphers
 	}
-	if in.CgroupV1 {
+	if !release.RuntimeEndpointField.In(in.Spec.Kubernetes.Version) { // nor can parallel pulls be limited
+		c.ContainerRuntimeEndpoint, c.SerializeImagePulls, c.MaxParallelImagePulls = "", nil, nil
+	}
+	if in.CgroupV1 && release.Recent.In(in.Spec.Kubernetes.Version) {
 		c.FailCgroupV1 = new(false)
 	}
 	if in.ResolvConf != "" {
@@ -218,7 +236,5 @@ func configureWithoutKubeadm(in Inputs, c *kubelet.KubeletConfiguration) {
 	c.SeccompDefault = new(true)      // the runtime's profile, unless a pod specifies one
 	serving := in.Layout.PKI.Leaf(pki.KubeletServer)
 	c.TLSCertFile, c.TLSPrivateKeyFile = serving.Cert, serving.Key
-	if in.tainted() {
-		c.RegisterWithTaints = []corev1.Taint{controlPlaneTaint}
-	}
+	c.RegisterWithTaints = in.taints()
 }

@@ -115,7 +115,7 @@ func (d *Document) SetFlag(component, name string, values ...string) error {
 		return fmt.Errorf("kubeadm's ClusterConfiguration has no flags for %s", component)
 	}
 	version := at(d.root.Content[0], "apiVersion", yaml.ScalarNode).Value
-	if version == mapsVersion {
+	if slices.Contains([]string{"kubeadm.k8s.io/v1beta1", "kubeadm.k8s.io/v1beta2", mapsVersion}, version) {
 		args := at(d.in(of...), "extraArgs", yaml.MappingNode)
 		if len(values) > 1 {
 			return fmt.Errorf("kubeadm's ClusterConfiguration is %s, which cannot repeat --%s: convert it to a newer version with `kubeadm "+

@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Stored holds the fields that quorate reads from a cluster's ClusterConfiguration, of API version v1beta3 or v1beta4. It is never
+// Stored holds the fields that quorate reads from a cluster's ClusterConfiguration, of API version v1beta1 to v1beta4. It is never
 // written back, so other fields are not lost.
 type Stored struct {
 	APIVersion           string `json:"apiVersion"`
@@ -58,7 +58,7 @@ type StoredComponent struct {
 	ExtraVolumes []HostPathMount `json:"extraVolumes"`
 }
 
-// StoredArgs holds extraArgs, which are a map in v1beta3 and a list in v1beta4.
+// StoredArgs holds extraArgs, which are a map up to v1beta3 and a list in v1beta4.
 type StoredArgs []Arg
 
 // UnmarshalJSON accepts both a map and a list.

@@ -68,10 +68,13 @@ func argument(name, value string) *yaml.Node {
 	return &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{scalar("name"), scalar(name), scalar("value"), quoted(value)}}
 }
 
-// For returns c with the API version that the kubeadm of a Kubernetes version reads. The fields that quorate sets are the same in both.
+// For returns c with the API version that the kubeadm of a Kubernetes version reads. For the oldest, see PatchFlags.
 func (c InitConfiguration) For(kubernetes string) InitConfiguration {
 	if release.Minor(kubernetes) < 31 {
 		c.APIVersion = mapsVersion
+	}
+	if !release.KubeadmPatchesField.In(kubernetes) {
+		c.APIVersion, c.Patches = "kubeadm.k8s.io/v1beta2", nil
 	}
 	return c
 }

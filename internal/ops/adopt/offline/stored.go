@@ -60,7 +60,8 @@ func Read(ctx context.Context, s Source, configMaps ...string) (Cluster, error) 
 	out := Cluster{From: c.from, Members: c.members, ConfigMaps: map[string]map[string]string{}}
 	for _, key := range slices.Sorted(maps.Keys(c.values)) {
 		var err error
-		if name := strings.TrimPrefix(key, named); slices.Contains(configMaps, name) {
+		name := strings.TrimPrefix(key, named)
+		if unversioned, _, _ := strings.Cut(name, "-1."); slices.Contains(configMaps, unversioned) { // as in kubelet-config-1.21
 			var m corev1.ConfigMap
 			err = kubeapi.DecodeStored(c.values[key], &m)
 			out.ConfigMaps[name] = m.Data

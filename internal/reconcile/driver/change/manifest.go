@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/remote/sibling"
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/render/kubeadm"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -42,7 +43,11 @@ func GenerateManifest(ctx context.Context, e remote.Env, r Request, v model.Comp
 	if err != nil {
 		return err
 	}
-	if _, err = remote.RunPhases(ctx, e, config, h.Services[v].Made.Phase); err == nil && needsEdit(h.Services[v]) {
+	phase := h.Services[v].Made.Phase
+	if len(in.Patches) > 0 {
+		phase = slices.Concat(phase, kubeadm.PatchFlags(in.Spec.Kubernetes.Version, in.Layout.Kubelet.Patches))
+	}
+	if _, err = remote.RunPhases(ctx, e, config, phase); err == nil && needsEdit(h.Services[v]) {
 		_, err = EditManifest(ctx, e, h.Services[v])
 	}
 	return err

@@ -138,8 +138,16 @@ func (s ConfigureNode) configure(ctx context.Context, e remote.Env, h *goal.Host
 			return err
 		}
 	}
+	if socket := e.Goal.CRISocket(h); socket != "" {
+		if err := c.SetCRISocket(ctx, h.Node.Name, socket); err != nil {
+			return err
+		}
+	}
 	if h.Node.ControlPlane {
-		if err := c.LabelControlPlane(ctx, h.Node.Name); err != nil {
+		if err := remote.SetAPIEndpoint(ctx, e, c, h.Node.Name, h.Node.Address); err != nil { // first, because only the label is observed
+			return err
+		}
+		if err := c.LabelControlPlane(ctx, h.Node.Name, e.Goal.Artifacts.Versions.Kubernetes); err != nil {
 			return err
 		}
 	}
@@ -168,6 +176,9 @@ func readyAgain(ctx context.Context, c *kubeapi.Client, name, kubelet string) er
 func (s DeleteNode) Do(ctx context.Context, e remote.Env) error {
 	c, err := e.API(ctx)
 	if err != nil {
+		return err
+	}
+	if err := remote.SetAPIEndpoint(ctx, e, c, string(s.ID), ""); err != nil {
 		return err
 	}
 	if err := c.DeleteNode(ctx, string(s.ID)); err != nil {

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/remote/remotetest"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
@@ -49,7 +50,7 @@ func TestDeleteNodeDeletesItsPods(t *testing.T) {
 			return http.StatusOK, nil
 		})
 		say := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
-		err := DeleteNode{Host: precond.On("cp1", &model.Host{})}.Do(t.Context(), remote.Env{API: api, Say: say})
+		err := DeleteNode{Host: precond.On("cp1", &model.Host{})}.Do(t.Context(), remote.Env{API: api, Say: say, Goal: &goal.Goal{}})
 		noted := strings.Contains(strings.Join(notes, ""), "to the garbage collector")
 		if !slices.Equal(deletes, c.deletes) || (err != nil) != c.fails || noted != c.notes {
 			t.Errorf("%s: deleted %q, noted %q, error %v", c.name, deletes, notes, err)

@@ -137,6 +137,9 @@ func (s PruneLost) Do(ctx context.Context, e remote.Env) error {
 				return err
 			}
 		}
+		if err := remote.SetAPIEndpoint(ctx, e, c, n.Name, ""); err != nil {
+			return err
+		}
 		if err := c.DeleteNode(ctx, n.Name); err != nil {
 			return err
 		}
