@@ -10,9 +10,7 @@ export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 pid_of() {
 	p=$(systemctl show -p MainPID "$1.service" 2>/dev/null | cut -d= -f2-)
 	if [ "${p:-0}" != 0 ]; then echo "$p"; return; fi
-	[ -n "$crictl" ] || return 0
-	id=$(own_containers "$1" runtime 2>/dev/null | head -n 1)
-	[ -z "$id" ] || runtime inspect -o go-template --template '{{.info.pid}}' "$id" 2>/dev/null
+	pod_pid "$1" 2>/dev/null
 }
 
 for n in $NAMES; do
@@ -20,9 +18,9 @@ for n in $NAMES; do
 	[ -n "$p" ] || continue
 	frame "argv $n"; cat "/proc/$p/cmdline" 2>/dev/null
 	[ "${n%etcd*}" = "$n" ] ||
-		{ frame "environment $n"; tr '\0' '\n' <"/proc/$p/environ" 2>/dev/null | grep -E '^ETCD_[A-Z_]*(_FILE|_AUTH|_TLS)='; }
+		{ frame "environment $n"; tr '\0' '\n' 2>/dev/null <"/proc/$p/environ" | grep -E '^ETCD_[A-Z_]*(_FILE|_AUTH|_TLS)='; }
 	# For a pod, the path is relative to the container's root.
-	c=$(tr '\0' '\n' <"/proc/$p/cmdline" 2>/dev/null | sed -n 's/^--config=//p; /^--config$/{n;p;}' | head -n 1)
+	c=$(tr '\0' '\n' 2>/dev/null <"/proc/$p/cmdline" | sed -n 's/^--config=//p; /^--config$/{n;p;}' | head -n 1)
 	case $n in kubelet | kube-proxy | kube-scheduler) [ -z "$c" ] || { frame "config $n"; cat "/proc/$p/root$c" 2>/dev/null; } ;; esac
 done
 frame "files"; stat -c '%a %U:%G %n' -- $FILES 2>/dev/null

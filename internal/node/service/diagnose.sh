@@ -19,6 +19,10 @@ diagnose_unit() {
 diagnose_pod() {
 	pod=$1
 	shift
+	if [ -n "${dockershim:-}" ]; then
+		docker_logs "$pod" 1 --tail 300 | last_lines | grep . && return
+		set -- true
+	fi
 	"$@" ps -a --label io.kubernetes.pod.namespace=kube-system --name "^$pod\$" 2>/dev/null | sed 1d | head -n 1
 	f=$(ls -t /var/log/pods/kube-system_"$pod"-*/"$pod"/*.log 2>/dev/null | head -n 1)
 	if [ -n "$f" ]; then

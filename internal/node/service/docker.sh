@@ -1,4 +1,4 @@
-# See DockerSocket in docker.go.
+# See DockerSocket in runtime.go.
 docker=$(sed -nE '/^[^#]*(container-runtime-endpoint|containerRuntimeEndpoint)"?[:= ]/ {
 	s,^[^#]*ndpoint[^/]*/*(/[-./_[:alnum:]]*cri-dockerd[-./_[:alnum:]]*).*,unix://\1,p
 	q

@@ -1,6 +1,8 @@
 # logs UNIT MINUTES LINES FORMAT: see LogsScript in logs.go.
 logs() {
-	if [ -e "$AT_MANIFESTS/$1.yaml" ]; then
+	if [ -e "$AT_MANIFESTS/$1.yaml" ] && [ -n "$dockershim" ]; then
+		docker_logs "$1" 2 --since "$2m" --tail "$3" "--timestamps=$([ "$4" = cat ] && echo false || echo true)"
+	elif [ -e "$AT_MANIFESTS/$1.yaml" ]; then
 		find $AT_POD_LOGS -path "*/kube-system_$1-*" -name '*.log' -mmin "-$2" -printf '%T@ %p\n' | sort -n | cut -d ' ' -f 2- |
 			xargs -r tail -q -n "$3" | awk -v from="$(date -d "-$2 min" +%FT%T)" -v format="$4" '
 				$1 >= from { if (format == "cat") sub(/^[^ ]+ [^ ]+ [^ ]+ /, ""); print }'

@@ -129,8 +129,8 @@ func ProbeScript(watched []Watch, more string) string {
 			fmt.Fprintf(&stamps, "frame \"stamp %[1]s\"; is_up %[1]s && %[2]s\n", w.Name, w.Stamp)
 		}
 	}
-	return "SERVICES='" + strings.Join(names, " ") + "'\n" + Workloads + systemdProbe + staticPodProbe + adoptedProbe + readStamps +
-		requestFunctions + requests.String() + more + "\nsend_requests\n" + stamps.String()
+	return "SERVICES='" + strings.Join(names, " ") + "'\n" + Workloads + dockershim + systemdProbe + staticPodProbe + adoptedProbe +
+		readStamps + requestFunctions + requests.String() + more + "\nsend_requests\n" + stamps.String()
 }
 
 // ProbeVars returns the probe's variables that depend on a host's desired services: which are static pods, which are adopted, and which

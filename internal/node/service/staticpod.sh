@@ -1,5 +1,5 @@
 # Prints which of $SERVICES run as static pods. Processes are searched only if a manifest exists or is desired ($PODS).
-pods= unsettled= argvs= names= bundles=
+pods= unsettled= argvs= names= bundles= container_ids=
 for n in $SERVICES; do
 	names="$names${names:+|}$n"
 	[ ! -e "$AT_MANIFESTS/$n.yaml" ] || pods="$pods $n"
@@ -39,6 +39,7 @@ if [ -n "$pods$PODS" ]; then
 		set -- ${l##*) }
 		echo "$n $p ${20} $uptime $now"
 		bundles="$bundles $AT_CONTAINERD_STATE/io.containerd.runtime.v2.task/k8s.io/$id/config.json"
+		container_ids="$container_ids $id"
 		began="$began$n=${20} " argvs="$argvs $f" up="$up$n.service " active="$active$n.service "
 		environs="$environs /proc/$p/environ" cmdlines="$cmdlines $f"
 	done
@@ -50,14 +51,25 @@ if [ -n "$pods$PODS" ]; then
 fi
 frame "argv"; [ -z "$argvs" ] || grep -zHs '' $argvs | tr '\0' '\n'
 # The running images may differ from those in the manifests.
-frame "podimages"; [ -z "$bundles" ] || grep -ohs '"io.kubernetes.cri.image-name":"[^"@]*"' $bundles
+# Docker knows a container's image only by its ID. $docker_images has lines "ID NAME", and is "failed" if Docker does not respond.
+frame "podimages"; docker_images=failed
+if [ -z "$dockershim" ]; then
+	[ -z "$bundles" ] || grep -ohs '"io.kubernetes.cri.image-name":"[^"@]*"' $bundles
+elif is_up docker && l=$(timeout 6 "$dockershim" images --no-trunc --format '{{.ID}} {{.Repository}}:{{.Tag}}' 2>/dev/null); then
+	docker_images=$l # a request to a stopped Docker would have started it through its socket
+	[ -z "$container_ids" ] || timeout 6 "$dockershim" inspect -f '{{.Image}}' $container_ids 2>/dev/null | while read -r id; do
+		echo "$docker_images" | sed -n "s/^$id \(.*\)/\"\1\"/p"
+	done
+fi
 frame "containers"
-if [ -n "$unsettled" ] && is_active $UNIT_CONTAINERD; then
+if [ -n "$unsettled" ] && [ -z "$dockershim" ] && is_active $UNIT_CONTAINERD; then
 	timeout 5 $AT_BIN/crictl -r unix://$AT_CONTAINERD_SOCKET ps -a -o json --label io.kubernetes.pod.namespace=kube-system 2>/dev/null
 fi
 frame "ctimes"; [ -n "$ONCE" ] && stat -c '%Z %n' $ONCE 2>/dev/null
 recent_log() {
-	if [ -e "$AT_MANIFESTS/$1.yaml" ]; then
+	if [ -e "$AT_MANIFESTS/$1.yaml" ] && [ -n "$dockershim" ]; then
+		[ "$docker_images" = failed ] || docker_logs "$1" 1 --since 1m --tail 200 2>/dev/null
+	elif [ -e "$AT_MANIFESTS/$1.yaml" ]; then
 		find /var/log/pods -path "*/kube-system_$1-*" -name '*.log' -mmin -1 -exec tail -n 200 {} + 2>/dev/null
 	else
 		journalctl -q -u "$1" --since=-60s -o cat --no-pager 2>/dev/null

@@ -16,10 +16,14 @@ func podStates(frames map[string]string) map[string]State {
 	out := map[string]State{}
 	stamps, restarts := Pairs(frames["stamps"], ":"+StampEnv+"="), containerRestarts(frames["containers"])
 	versions, ofManifests := Pairs(frames["stamps"], ":"+VersionEnv+"="), Pairs(frames["podversions"], " ")
+	client := "crictl"
+	if strings.TrimSpace(frames["dockershim"]) != "" {
+		client = "docker"
+	}
 	for _, name := range strings.Fields(frames["manifests"]) {
 		out[name] = State{Pod: true, Installed: true, Boot: "enabled", Word: "not running", Moving: true, Restarts: restarts[name],
 			CrashLooping: restarts[name] > 0, Restarting: restarts[name] > 0,
-			Version: strings.Trim(ofManifests[name], `'"`), As: "the static pod " + name, Logs: "crictl logs of " + name}
+			Version: strings.Trim(ofManifests[name], `'"`), As: "the static pod " + name, Logs: client + " logs of " + name}
 	}
 	for l := range strings.Lines(frames["pods"]) {
 		w := strings.Fields(l)

@@ -10,7 +10,7 @@ import (
 var stopText string
 
 // Script returns a script in which text may use the layout's variables, the functions `service_state` and `stop_services` from
-// stop.sh, and those of Workloads.
+// stop.sh, and those of Runtime.
 func Script(at layout.Layout, text string) string {
-	return at.Script(DockerSocket + Workloads + stopText + text)
+	return at.Script(Runtime + stopText + text)
 }

@@ -27,7 +27,7 @@ move_manifest_aside() {
 forget_pods() {
 	began=$(systemctl show -p ActiveEnterTimestampMonotonic "$UNIT_KUBELET.service" | cut -d= -f2-) # in µs
 	read -r booted _ </proc/uptime
-	[ -n "$crictl" ] && [ "${began:-0}" != 0 ] && [ $((${booted%.*} - began / 1000000)) -lt 60 ] || return 0
+	[ -n "$crictl$dockershim" ] && [ "${began:-0}" != 0 ] && [ $((${booted%.*} - began / 1000000)) -lt 60 ] || return 0
 	moved=
 	for n; do [ ! -e "$AT_MANIFESTS/$n.yaml" ] || { move_manifest_aside "$n" && moved=yes; } || return 1; done
 	[ -z "$moved" ] || systemctl try-restart "$UNIT_KUBELET.service"
@@ -39,20 +39,11 @@ no_unit() {
 	case $(systemctl show -p ActiveState "$1.service") in ActiveState=inactive | ActiveState=failed) ;; *) return 1 ;; esac
 }
 
-# static_pods NAME: prints the pods of a manifest, but not pods from the API whose names have the same prefix.
-static_pods() {
-	ids=$(runtime pods -q --namespace kube-system --name "^$1-") || return 1
-	for id in $ids; do
-		[ "$(runtime inspectp -o go-template --template '{{index .status.annotations "kubernetes.io/config.source"}}' "$id" 2>/dev/null)" = api ] ||
-			echo "$id"
-	done
-}
-
 # remove_pods NAME: removes the static pods of a manifest that was moved away. The kubelet removes them concurrently, so a pod may
-# disappear before crictl gets to it.
+# disappear before this script gets to it.
 remove_pods() {
 	tries=0
-	if [ -z "$crictl" ]; then # wait for the kubelet to stop them
+	if [ -z "$crictl$dockershim" ]; then # wait for the kubelet to stop them
 		while own_pids "$1" >/dev/null; do
 			tries=$((tries + 1))
 			[ $tries -le 90 ] || { echo "$1 does not stop: the kubelet is not running, or this host needs crictl (cri-tools)" >&2; return 1; }
@@ -61,7 +52,7 @@ remove_pods() {
 		return 0
 	fi
 	while pods=$(static_pods "$1") || return 1 && [ -n "$pods" ]; do
-		if output=$(runtime stopp $pods 2>&1 && runtime rmp -f $pods 2>&1); then continue; fi
+		if output=$(delete_pods $pods 2>&1); then continue; fi
 		tries=$((tries + 1))
 		if [ $tries -gt 20 ]; then
 			echo "$output" >&2
@@ -70,13 +61,6 @@ remove_pods() {
 		sleep 1
 	done
 }
-
-crictl=$AT_BIN/crictl
-[ -x "$crictl" ] || crictl=$(command -v crictl) || crictl=
-# A host may have a container runtime of its own.
-cri=${docker:-unix://$AT_CONTAINERD_SOCKET}
-[ ! -f $AT_RUNTIME ] || cri=$(grep '^unix:' $AT_RUNTIME)
-runtime() { "$crictl" -r "$cri" -i "$cri" "$@"; }
 
 # service_state NAME: prints "static pod" if there is a manifest, and otherwise the unit's active state.
 service_state() {

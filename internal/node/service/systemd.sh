@@ -14,6 +14,8 @@ unit_file() {
 	return 1
 }
 UNITS=; for n in $SERVICES; do ! known "$n.service" || UNITS="$UNITS $n.service"; done
+frame "dockershim"; echo "$dockershim"
+[ -z "$dockershim" ] || [ $UNIT_CONTAINERD = docker ] || UNITS="$UNITS docker.service"
 show_units() {
 	systemctl show -p Id,LoadState,ActiveState,SubState,UnitFileState,MainPID,NRestarts,Result,ActiveEnterTimestampMonotonic $UNITS 2>"$1"
 }

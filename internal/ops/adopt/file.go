@@ -224,6 +224,9 @@ func (m *maker) adopted() {
 	override(&a.Ports, "apiServer", m.apiPort(), at.APIServer.Port)
 	for _, runtime := range []string{"containerd", "crio", "dockerd"} { // Docker may run containerd in its own unit
 		if p, runs := s.Process(runtime); runs && !p.Contained {
+			if p.Unit == layout.DockerUnit && m.dockershim(s) { // that is observed on each host, because new nodes get containerd
+				break
+			}
 			override(&a.Units, "containerd", p.Unit, at.Unit(model.Containerd))
 			break
 		}

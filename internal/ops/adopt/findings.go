@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/adopt/ownetcd"
@@ -117,7 +118,10 @@ func (m *maker) checkHost(x Machine) {
 	if n := x.Node; n != nil && (!n.Ready || n.Cordoned) {
 		m.note(x.Name, "the node is not ready or is cordoned", "quorate uncordons only nodes that it cordoned itself")
 	}
-	if _, shim := s.Process("cri-dockerd"); shim || x.Node != nil && strings.HasPrefix(x.Node.Runtime, "docker://") {
+	if m.dockershim(s) && x.onDocker() {
+		m.warn(x.Name, "Kubernetes "+release.NoDockershim.String()+" has no dockershim, so upgrades stop before it",
+			"migrate the node to containerd, or replace it: new nodes get containerd", "the container runtime is Docker with dockershim")
+	} else if _, shim := s.Process("cri-dockerd"); shim || x.Node != nil && strings.HasPrefix(x.Node.Runtime, "docker://") {
 		m.warn(x.Name, "quorate cannot upgrade the cluster while a node runs Docker",
 			"migrate the node to containerd, or replace it: new nodes get containerd", "the container runtime is Docker with cri-dockerd")
 	}

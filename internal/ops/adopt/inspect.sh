@@ -12,7 +12,7 @@ frame "hosts"; cat /etc/hosts 2>/dev/null
 frame "processes"
 for f in $(grep -zlsE "^(.*/)?($(echo $BINARIES | tr ' ' '|'))$|^nginx: master " /proc/[0-9]*/cmdline); do
 	IFS= read -r n 2>/dev/null <<END
-$(tr '\0' '\n' <"$f" 2>/dev/null)
+$(tr '\0' '\n' 2>/dev/null <"$f")
 END
 	case $n in "nginx: master "*) n=nginx ;; esac
 	n=${n##*/} p=${f%/cmdline} e=

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -118,6 +119,22 @@ func (m *maker) kubeletRoot() {
 	for _, root := range lists.Without(roots, []string{common}) {
 		m.note("", "the kubelet's root directory is %s on %s", "new nodes use "+common, root, strings.Join(users[root], ", "))
 	}
+}
+
+// dockershim reports whether a host's kubelet has dockershim, and is not known to use another runtime.
+func (m *maker) dockershim(s Seen) bool {
+	_, adapter := s.Process("cri-dockerd")
+	return !adapter && !release.NoDockershim.In(m.file.Spec.Kubernetes.Version) && s.Flag("kubelet", "container-runtime") != "remote"
+}
+
+// onDocker goes by the Node or, if that does not name a runtime, by the host's processes.
+func (x Machine) onDocker() bool {
+	if x.Node != nil && x.Node.Runtime != "" {
+		return strings.HasPrefix(x.Node.Runtime, "docker://")
+	}
+	_, docker := x.Seen.Process("dockerd")
+	_, kubelet := x.Seen.configured("kubelet")
+	return docker && kubelet
 }
 
 // routineKubeletFlags are flags that a new node gets from quorate or does not need.

@@ -54,3 +54,19 @@ func TestDocker(t *testing.T) {
 		t.Errorf("the runtime's unit is %q", unit)
 	}
 }
+
+// New nodes get containerd, so Docker's unit must not become the runtime's unit of the whole cluster.
+func TestDockershim(t *testing.T) {
+	f := unitCluster(t, 1, "api.internal:6443")
+	for i := range f.Machines {
+		x := &f.Machines[i]
+		x.Node.Runtime = "docker://20.10.8"
+		x.Seen.Processes = append(x.Seen.Processes, Process{Name: "dockerd", Unit: "docker"}, Process{Name: "containerd", Unit: "docker"})
+	}
+	f.API.Kubeadm = strings.Replace(f.API.Kubeadm, "v1.33.4", "v1.23.6", 1)
+	file, report := adopted(t, f)
+	testenv.Contains(t, report, "warning: cp1, w1: the container runtime is Docker with dockershim")
+	if unit := file.Spec.Adopted.Units["containerd"]; unit != "" {
+		t.Errorf("the runtime's unit is %q", unit)
+	}
+}

@@ -42,7 +42,16 @@ func (g *Goal) wantAdoptedAddons() {
 // addedToKubeadm is a host that quorate adds to an adopted kubeadm cluster.
 type addedToKubeadm struct{}
 
-func (addedToKubeadm) prepare(g *Goal, h *Host, seen HostTraits) { g.followKubeadmCluster(h, seen) }
+func (addedToKubeadm) prepare(g *Goal, h *Host, seen HostTraits) {
+	g.followKubeadmCluster(h, seen)
+	// A node keeps the runtime that it joined with.
+	h.Inputs.PackagedRuntime = g.runs(h, model.Containerd) && !h.Inputs.OwnRuntime && (g.NeedsPackagedRuntime() || seen.PackagedRuntime)
+}
+
+// NeedsPackagedRuntime reports whether quorate's containerd is too new for the kubelet of a node that joins now.
+func (g *Goal) NeedsPackagedRuntime() bool {
+	return g.Layout.Origins.AdoptedKubeadm() && !release.CRIv1.In(g.Artifacts.Versions.Kubernetes)
+}
 
 // followKubeadmCluster sets what all hosts of an adopted kubeadm cluster have in common, whoever set them up.
 func (g *Goal) followKubeadmCluster(h *Host, seen HostTraits) {
@@ -86,6 +95,9 @@ type adoptedFromKubeadm struct{}
 
 func (adoptedFromKubeadm) prepare(g *Goal, h *Host, seen HostTraits) {
 	g.followKubeadmCluster(h, seen)
+	if seen.Docker {
+		h.Inputs.Layout = h.Inputs.Layout.WithDocker()
+	}
 	g.keepComponents(h)
 	g.keepLocalRoute(h, seen)
 }

@@ -89,7 +89,9 @@ func (g *Goal) services(h *Host) error {
 		if err != nil {
 			return fmt.Errorf("render %s: %w", v, err)
 		}
-		svc.Version = g.Artifacts.Versions.Of(v.String())
+		if v != model.Containerd || !h.Inputs.PackagedRuntime {
+			svc.Version = g.Artifacts.Versions.Of(v.String())
+		}
 		h.Services[v] = &svc
 	}
 	return nil

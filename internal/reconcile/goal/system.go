@@ -27,6 +27,8 @@ const ForwardIPv6 = "net.ipv6.conf.all.forwarding"
 func (g *Goal) LayoutOn(id model.HostID) layout.Layout {
 	if h, ok := g.Hosts[id]; ok && h.Inputs.Layout.CRIO {
 		return g.Layout.WithCRIO()
+	} else if ok && h.Inputs.Layout.OnDocker() {
+		return g.Layout.WithDocker()
 	}
 	return g.Layout
 }
@@ -142,7 +144,7 @@ func (g *Goal) binaries(in component.Inputs, built Built) map[string]artifact.Fi
 		if !in.Layout.CRIO {
 			put(g.Layout.Bin, "ctr")
 		}
-		if !in.OwnRuntime {
+		if !in.OwnRuntime && !in.PackagedRuntime {
 			put(g.Layout.Bin, runtime...)
 		}
 	}
@@ -224,6 +226,9 @@ func (h *Host) packages(at layout.Layout) []Need {
 	}
 	if node { // the kubelet and the portmap plugin need iptables
 		out = append(out, Need{"iptables", "iptables", "iptables-nft"}, Need{"modprobe", "kmod", "kmod"})
+	}
+	if h.Inputs.PackagedRuntime {
+		out = append(out, Need{layout.PackagedContainerd, "containerd", "containerd"})
 	}
 	if h.Services[model.Nginx] != nil {
 		out = append(out, Need{"nginx", "nginx-light", "nginx"}, Need{at.Nginx.Stream, "libnginx-mod-stream", "nginx-mod-stream"})

@@ -11,6 +11,8 @@ type HostTraits struct {
 	ResolvConf string
 	CloudInit  bool
 	SELinux    bool
+	// Docker means that its container runtime is Docker's unit, and PackagedRuntime that quorate runs its distribution's containerd.
+	Docker, PackagedRuntime bool
 	// ReadOnlyUsr means that nothing can be written below /usr.
 	ReadOnlyUsr bool
 	// KubeletRoot is the root directory of a kubelet that has joined the cluster, or "".

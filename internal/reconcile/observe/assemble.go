@@ -117,6 +117,7 @@ func assembleHost(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, 
 	for v := range model.NumComponents {
 		h.Components[v] = componentState(want.Services[v], v, f)
 	}
+	ignoreStockContainerd(h, want, f)
 	restartsForCerts(h, want, keys, f, now)
 	keys.generationOf(h, want, id, f)
 	for at, to := range g.Links(want) {

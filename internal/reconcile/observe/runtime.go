@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
@@ -22,6 +24,10 @@ func runtimeOf(o *Observation, h *goal.Host, id model.HostID, f inspect.Facts, u
 	switch {
 	case !h.Node.ControlPlane && !h.Node.Worker:
 		return ""
+	case at.OnDocker() && at.Origins.Cloned(model.Containerd):
+		return lacksDocker(h, there)
+	case h.Inputs.PackagedRuntime && f.Uses == "":
+		return unfitPackage(f, at, usable)
 	case f.Marker == "" && !own:
 		return nameOne(f, usable)
 	case !own && (f.Uses != "" || there != ""):
@@ -67,7 +73,51 @@ func nameOne(f inspect.Facts, usable []layout.Layout) string {
 		"criSocket: %s", strings.Join(found, ", "), strings.Join(sockets, " or criSocket: "))
 }
 
-// OnDocker returns the hosts whose kubelet uses Docker through cri-dockerd. quorate cannot import images there.
+// lacksDocker checks a new host of a cluster with hand-written units on Docker, which is not cloned.
+func lacksDocker(h *goal.Host, unit string) string {
+	if h.Services[model.Containerd] == nil || strings.HasSuffix(unit, ".service") {
+		return ""
+	}
+	return "the cluster's kubelets use Docker, which quorate does not install; install Docker on it, with the same version, cgroup driver " +
+		"and network settings as on the other nodes"
+}
+
+// unfitPackage returns why quorate cannot configure and run the containerd of a new host's distribution, or "".
+func unfitPackage(f inspect.Facts, at layout.Layout, usable []layout.Layout) string {
+	p, unit := f.Containerd, f.Runtimes[at.Unit(model.Containerd)]
+	asItIs := "; to use containerd as it is, set criSocket: " + at.Containerd.Endpoint() + " for this host in the file, or "
+	switch {
+	case f.Marker != "":
+		return ""
+	case p.Version != "" && !release.ContainerdServesOldKubelets(p.Version):
+		return fmt.Sprintf("its containerd package has version %s, which quorate cannot use with a kubelet before %s; install containerd "+
+			"1.6 or 1.7 on it, such as containerd.io from Docker's repository", p.Version, release.CRIv1)
+	case p.Docker:
+		return "it runs Docker, which a restart of containerd would disrupt" + asItIs +
+			"run `systemctl disable --now docker.socket docker` on it"
+	case p.Edited:
+		return "its " + at.Containerd.Config + " differs from the package's" + asItIs + "move that file away to let quorate write its own"
+	case strings.HasSuffix(unit, ".service") && path.Dir(unit) != layout.UnitDir && !slices.Contains(f.Lacks, layout.PackagedContainerd):
+		usable = lists.Where(usable, func(l layout.Layout) bool { return l.CRIO }) // that unit is the package's
+	}
+	return nameOne(f, usable)
+}
+
+// ignoreStockContainerd counts a distribution's containerd only once it has quorate's configuration. Its package starts it with one that
+// does not suit the kubelet.
+func ignoreStockContainerd(h *model.Host, want *goal.Host, f inspect.Facts) {
+	switch is := &h.Components[model.Containerd]; {
+	case !want.Inputs.PackagedRuntime:
+	case !f.Containerd.Used:
+		*is = model.ComponentState{Disk: model.Is(""), Running: model.Is("")}
+	case is.Running.Is(model.Unstamped):
+		is.Running = model.Is("").Because("it has not restarted with quorate's configuration")
+	}
+}
+
+// OnDocker returns the hosts whose kubelet uses Docker, through dockershim or cri-dockerd.
 func (o *Observation) OnDocker() []model.HostID {
-	return lists.Where(slices.Sorted(maps.Keys(o.Facts)), func(id model.HostID) bool { return o.Facts[id].Runtimes["cri-dockerd"] != "" })
+	return lists.Where(slices.Sorted(maps.Keys(o.Facts)), func(id model.HostID) bool {
+		return o.Facts[id].Dockershim || o.Facts[id].Runtimes["cri-dockerd"] != ""
+	})
 }

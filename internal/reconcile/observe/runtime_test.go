@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 )
@@ -59,6 +60,72 @@ func TestOwnRuntime(t *testing.T) {
 		if s := g.Hosts["cp2"].Services[model.Containerd]; s.IsAdopted() != (c.file != "") ||
 			g.Hosts["cp1"].Services[model.Containerd].IsAdopted() {
 			t.Errorf("criSocket %q: the service %s counts as found: %v", c.file, s.Name, s.IsAdopted())
+		}
+	}
+}
+
+// oldCluster returns the goal of an adopted cluster with the new worker w1.
+func oldCluster(t *testing.T, version string, facts map[model.HostID]inspect.Facts) *goal.Goal {
+	t.Helper()
+	c := observetest.Parse(t, []byte(`apiVersion: quorate.dev/v1alpha1
+kind: Cluster
+metadata: {name: prod}
+spec:
+  kubernetes: {version: `+version+`, flavour: kubeadm}
+  controlPlaneEndpoint: api.prod.example:8443
+  loadBalancer: {kind: nginx}
+  network: {cni: none}
+  encryption: {provider: none}
+  addons: {ownDNS: true}
+  adopted: {from: kubeadm, hosts: [cp1]}
+  hosts:
+    - {name: cp1, address: 192.0.2.1, roles: [control-plane]}
+    - {name: w1, address: 192.0.2.2, roles: [worker]}
+`))
+	g, err := goal.Build(c.File, c.Artifacts, Traits(c.File, facts, nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return g
+}
+
+func TestANodeKeepsTheRuntimeThatItJoinedWith(t *testing.T) {
+	for _, c := range []struct {
+		version        string
+		used, packaged bool
+	}{{"v1.22.4", false, true}, {"v1.23.6", false, false}, {"v1.34.3", true, true}} {
+		g := oldCluster(t, c.version, map[model.HostID]inspect.Facts{"w1": {Containerd: inspect.ContainerdPackage{Used: c.used}},
+			"cp1": {Data: true, DockerUnit: true}})
+		s, docker := g.Hosts["w1"].Services[model.Containerd], g.Hosts["cp1"].Services[model.Containerd]
+		if strings.Contains(s.Unit, "\nExecStart=/usr/bin/containerd ") != c.packaged || (s.Version == "") != c.packaged {
+			t.Errorf("%+v: version %q, unit:\n%s", c, s.Version, s.Unit)
+		}
+		if s.Name != "containerd" || docker.Name != "docker" {
+			t.Errorf("the runtimes are %s and %s, want containerd and docker", s.Name, docker.Name)
+		}
+	}
+}
+
+func TestPackagedContainerdOnANewHost(t *testing.T) {
+	g := oldCluster(t, "v1.21.2", nil)
+	stock := map[string]string{"containerd": "/lib/systemd/system/containerd.service"}
+	for says, f := range map[string]inspect.Facts{
+		"":                  {Runtimes: stock, Containerd: inspect.ContainerdPackage{Version: "1.6.20"}},
+		"has version 2.1.3": {Containerd: inspect.ContainerdPackage{Version: "2.1.3"}},
+		"it runs Docker":    {Runtimes: stock, Containerd: inspect.ContainerdPackage{Docker: true}},
+		"differs from":      {Runtimes: stock, Containerd: inspect.ContainerdPackage{Edited: true}},
+		"did not install":   {Runtimes: map[string]string{"containerd": "/etc/systemd/system/containerd.service"}},
+	} {
+		if got := unfit(g, &Observation{}, "w1", f); (got == "") != (says == "") || !strings.Contains(got, says) {
+			t.Errorf("got %q, want %q", got, says)
+		}
+	}
+	for _, written := range []bool{false, true} {
+		var h model.Host
+		h.Components[model.Containerd].Running = model.Is(model.Unstamped)
+		ignoreStockContainerd(&h, g.Hosts["w1"], inspect.Facts{Containerd: inspect.ContainerdPackage{Used: written}})
+		if !h.Components[model.Containerd].Running.Is("") {
+			t.Errorf("unit written: %t: the kubelet may start while containerd has its stock configuration", written)
 		}
 	}
 }

@@ -47,6 +47,7 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 		n := nodes[model.HostID(h.Name)]
 		s.NodePodCIDR, s.NodeSince, s.Near, s.SELinux = n.PodCIDR, n.Since, f.Near, f.SELinux
 		s.APIServer, s.Etcd, s.Brought = f.Services[model.APIServer].Version, f.Services[model.Etcd].Version, f.Brought
+		s.Docker, s.PackagedRuntime = f.DockerUnit, f.Containerd.Used
 		s.EtcdCluster, s.ElectionTimeout = current(f, past), f.EtcdFlags.One("election-timeout")
 		s.EndpointAt, s.NamesLoopback = f.EndpointAt, topology.Resolve(f.HostsBlock, file.EndpointHost()) == layout.Loopback
 		s.Listed, s.APIOffLoopback = topology.Names(f.HostsBlock), apiOffLoopback(at, f, address, anyBound)

@@ -27,7 +27,7 @@ func StopServices(ctx context.Context, e Env, services []model.Component) error 
 }
 
 // StopPodsScript stops static pods in the given order while the kubelet is stopped. The kubelet is started again even if the script fails.
-var StopPodsScript = service.Workloads + stopPodsText
+var StopPodsScript = service.Runtime + stopPodsText
 
 //go:embed stoppods.sh
 var stopPodsText string

@@ -75,8 +75,10 @@ type Inputs struct {
 	CARotated, TwoCAs bool
 	// OwnRuntime is true if the host already had a container runtime, which quorate leaves alone.
 	OwnRuntime bool
-	CgroupV1   bool // no unified cgroup hierarchy; a kubelet ≥ 1.35 must be configured to accept that
-	SELinux    bool // SELinux is enabled, whether enforcing or permissive
+	// PackagedRuntime is true if quorate runs the distribution's containerd, because its own was too new for the node's first kubelet.
+	PackagedRuntime bool
+	CgroupV1        bool // no unified cgroup hierarchy; a kubelet ≥ 1.35 must be configured to accept that
+	SELinux         bool // SELinux is enabled, whether enforcing or permissive
 	// ResolvConf is the kubelet's resolv.conf; "" means /etc/resolv.conf. With systemd-resolved it is /run/systemd/resolve/resolv.conf,
 	// because pods cannot reach a resolver on the host's loopback.
 	ResolvConf string

@@ -49,6 +49,47 @@ disabled_plugins = [
         SystemdCgroup = true
 `
 
+// packagedConfig is the same for a distribution's containerd, in version 2, which containerd reads from 1.3 on.
+const packagedConfig = `# Written by quorate; changes are overwritten.
+version = 2
+root = "%[5]s"
+state = "%[6]s"
+
+[grpc]
+  address = "%[1]s"
+
+[plugins."io.containerd.grpc.v1.cri"]
+  sandbox_image = "%[2]s"
+  # Without CAP_SYS_RESOURCE a negative score cannot be set, and no pod starts.
+  restrict_oom_score_adj = true
+  [plugins."io.containerd.grpc.v1.cri".registry]
+    config_path = "%[7]s"
+  [plugins."io.containerd.grpc.v1.cri".cni]
+    bin_dir = "%[3]s"
+    conf_dir = "%[4]s"
+  [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
+    runtime_type = "io.containerd.runc.v2"
+    [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc.options]
+      SystemdCgroup = true
+`
+
+// containerdSettings returns containerd's binary, its configuration, and additional lines for its unit.
+func containerdSettings(in Inputs) (binary, config string, lines []string) {
+	at, l := in.Layout.Containerd, in.Layout
+	plugins, shared := l.CNI.Bin, l.CNI.Others[0] // the latter is where CNI plugins install their binaries
+	if in.PackagedRuntime {
+		// It searches only one directory. Links would dangle in the pods that install plugins there, so missing plugins are copied.
+		lines = []string{"ExecStartPre=/bin/mkdir -p " + shared, "ExecStartPre=-/bin/cp -RLn " + plugins + "/. " + shared}
+		config = fmt.Sprintf(packagedConfig, at.Socket, in.ImagePause, shared, l.CNI.Conf, at.Root, at.State, at.Registries)
+		return layout.PackagedContainerd, config, lines
+	}
+	if !in.bridged() {
+		plugins += "', '" + shared
+	}
+	config = fmt.Sprintf(containerdConfig, at.Socket, in.ImagePause, plugins, l.CNI.Conf, l.Bin, at.Root, at.State, at.Registries)
+	return l.Binary("containerd"), config, nil
+}
+
 // Containerd renders the container runtime of every node. Containers survive its restart, because the shims are daemonized and the unit
 // has KillMode=process.
 func Containerd(in Inputs) (service.Service, error) {
@@ -56,17 +97,13 @@ func Containerd(in Inputs) (service.Service, error) {
 		return service.Service{}, fmt.Errorf("containerd on %s: no pause image is known; this is a bug in quorate", in.Self.Name)
 	}
 	at, l := in.Layout.Containerd, in.Layout
-	plugins := l.CNI.Bin
-	if !in.bridged() { // where CNI plugins install their binaries
-		plugins += "', '" + l.CNI.Others[0]
-	}
-	config := fmt.Sprintf(containerdConfig, at.Socket, in.ImagePause, plugins, l.CNI.Conf, l.Bin, at.Root, at.State, at.Registries)
+	binary, config, lines := containerdSettings(in)
 	s := service.UnitService(l.Unit(model.Containerd), service.Unit{
 		Cluster:     in.Cluster,
 		Description: "containerd container runtime",
 		Docs:        "https://containerd.io",
-		Exec:        l.Binary("containerd") + " --config=" + at.Config,
-		Service: []string{
+		Exec:        binary + " --config=" + at.Config,
+		Service: append([]string{
 			"Type=notify",
 			// containerd finds the shim and runc through PATH.
 			"Environment=PATH=" + l.Bin + ":/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
@@ -77,10 +114,10 @@ func Containerd(in Inputs) (service.Service, error) {
 			"LimitNPROC=infinity",
 			"LimitCORE=infinity",
 			"TasksMax=infinity",
-		},
+		}, lines...),
 	}, nil, service.File{File: host.File{Path: at.Config, Content: []byte(config)}})
 	s.OOMScore = runtimeOOMScore
-	s.Verify = append(s.Verify, []string{l.Binary("containerd"), "--config", "{}" + at.Config, "config", "dump"})
+	s.Verify = append(s.Verify, []string{binary, "--config", "{}" + at.Config, "config", "dump"})
 	return s, nil
 }
 

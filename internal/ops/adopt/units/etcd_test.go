@@ -46,7 +46,7 @@ func runningIn(t *testing.T, exe, title, unit, failing string) string {
 	testenv.CreateFile(t, proc+"/7/cmdline", title+"\x00", 0o600)
 	testenv.CreateFile(t, proc+"/7/cgroup", "0::/system.slice/"+unit+"\n", 0o600)
 	testenv.Check(t, os.Symlink(exe, proc+"/7/exe"))
-	script := "systemctl() { :; }\nfailing_units() { printf '" + failing + "'; }\n" + service.UnitFiles +
+	script := "systemctl() { :; }\nfailing_units() { printf '" + failing + "'; }\n" + service.UnitFiles + service.DockershimFunctions +
 		strings.NewReplacer("/proc/sys/", "/proc/sys/", "/proc/", proc+"/").Replace(unitsScript)
 	reply, err := host.Query(t.Context(), host.Local("local"), host.Script{Text: script})
 	testenv.Check(t, err)

@@ -39,6 +39,7 @@ type Host struct {
 	Keys      []Key         `json:"privateKeys"`
 	kubelet   [2]string     // the serving certificate and key paths in the kubelet's configuration
 	otherEtcd []string      // the etcd units that are not the cluster's member, and are left out of Services
+	docker    bool          // the kubelet uses dockershim
 	addresses []string
 	now       time.Time
 	by        string // the name under which quorate connected to it
@@ -126,7 +127,7 @@ func Inspect(ctx context.Context, h host.Host) Host {
 	}
 	out := Host{Name: h.Name(), by: h.Name(), Services: []Service{}, Certs: []Certificate{},
 		Confs: []Kubeconfig{}, Balancers: []Balancer{}, Keys: []Key{}}
-	a, err := ask("inspect the units", service.UnitFiles+service.FailingUnits+unitsScript)
+	a, err := ask("inspect the units", service.UnitFiles+service.FailingUnits+service.DockershimFunctions+unitsScript)
 	if err != nil {
 		out.Problem = host.Reason(err, h.Name())
 		return out
@@ -146,7 +147,7 @@ var inet = regexp.MustCompile(` inet6? ([^ /]+)`)
 
 // readUnits parses the output of units.sh.
 func (h *Host) readUnits(a host.Reply) {
-	h.Name, h.arch = a.Text("hostname"), a.Text("arch")
+	h.Name, h.arch, h.docker = a.Text("hostname"), a.Text("arch"), a.Text("dockershim") != ""
 	for _, m := range inet.FindAllStringSubmatch(a.Text("address"), -1) {
 		h.addresses = append(h.addresses, m[1])
 	}

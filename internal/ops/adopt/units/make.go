@@ -105,7 +105,10 @@ func (m *maker) compose() {
 }
 
 // program returns the name of a component's binary.
-func program(v model.Component) string {
+func (h Host) program(v model.Component) string {
+	if v == model.Containerd && h.docker {
+		return "dockerd"
+	}
 	if v == model.Nginx {
 		return "nginx"
 	}
@@ -114,7 +117,7 @@ func program(v model.Component) string {
 
 // runs reports whether the host runs a component. An nginx counts only if it is a load balancer, not a plain web server.
 func (h Host) runs(v model.Component) bool {
-	s, is := h.Service(program(v))
+	s, is := h.Service(h.program(v))
 	if v == model.Nginx {
 		return is && h.nginx() != nil
 	}

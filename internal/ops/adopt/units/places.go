@@ -17,7 +17,7 @@ func (h Host) at() (paths, ports, units map[string]string) {
 	paths, ports, units = map[string]string{}, map[string]string{}, map[string]string{}
 	for _, v := range components() {
 		if h.runs(v) {
-			s, _ := h.Service(program(v))
+			s, _ := h.Service(h.program(v))
 			units[v.String()] = s.Unit
 		}
 	}

@@ -18,6 +18,7 @@ R=$(while read -r f e; do
 	n=${e##*/}
 	case $masters in *" $f "*) n=nginx ;; esac
 	case $n in
+	dockerd-current) n=dockerd ;; # CentOS 7
 	kube-apiserver | kube-controller-manager | kube-scheduler | kubelet | kube-proxy | etcd | containerd | crio | dockerd | nginx | haproxy | keepalived) ;;
 	*) continue ;;
 	esac
@@ -25,8 +26,8 @@ R=$(while read -r f e; do
 	g=$(sed -nE 's/^(0::|[0-9]+:name=systemd:)//p' "/proc/$p/cgroup" 2>/dev/null | head -n 1)
 	case $g in *.service) g=${g##*/} ;; *) continue ;; esac
 	case " $seen " in *" $g "*) continue ;; esac
-	seen="$seen $g"
-	echo "$n $p $g $e $(base64 -w 0 <"/proc/$p/cmdline" 2>/dev/null)"
+	[ "$n $g" = "containerd docker.service" ] || seen="$seen $g" # dockerd is in that unit too
+	echo "$n $p $g $e $(base64 -w 0 2>/dev/null <"/proc/$p/cmdline")"
 done <<END
 $L
 END
@@ -40,6 +41,7 @@ done)"
 echo "$R"
 # shellcheck disable=SC2046 # one argument for each unit
 unit_files $(echo "$R" | cut -d' ' -f3 | sort -u)
+frame "dockershim"; echo "$R" | while read -r n _ u _; do [ "$n" != kubelet ] || { find_dockershim "$u"; echo "$dockershim"; }; done
 # Kubeconfigs in home directories, which administrators and their jobs use.
 frame "homes"; for f in /root/.kube/config /home/*/.kube/config; do [ -f "$f" ] && echo "$f"; done
 frame_end

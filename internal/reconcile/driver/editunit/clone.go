@@ -66,7 +66,7 @@ func cloneComponent(ctx context.Context, e remote.Env, r change.Request, v model
 	if err := writeLinked(ctx, e, files); err != nil {
 		return err
 	}
-	if v == model.Kubelet && from.Host != nil {
+	if v == model.Kubelet && from.Host != nil && !e.Goal.Layout.OnDocker() {
 		err = copySandboxImage(ctx, e, from.Host)
 	} else if v == model.Etcd && sibling.FirstMember(e) {
 		err = handOverData(ctx, e, u.Unit)

@@ -45,6 +45,9 @@ type Facts struct {
 	Foreign          []string          // unmanaged components
 	Runtimes         map[string]string // the unit or socket of each container runtime, by unit name; quorate's is "quorate"
 	Uses             string            // the socket of the host's own container runtime, if it was set up to use that
+	Dockershim       bool              // the kubelet uses Docker through its built-in dockershim
+	DockerUnit       bool              // Services therefore has Docker's unit as the container runtime
+	Containerd       ContainerdPackage
 	Addresses        []string
 	Interfaces       map[string]string // interface names by address
 	Near             []netip.Prefix    // the directly connected networks
@@ -176,6 +179,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	for v := range model.NumComponents {
 		f.Services[v] = states[at.Unit(v)]
 	}
+	f.readRuntime(frames)
 	f.dataLoss(line)
 	f.readUnmanaged(frames, at)
 	f.Peers, f.ProxyPeers = peers(frames["sockets"], f.Services[model.Kubelet].PID), peersOf(frames["sockets"], model.KubeProxy.String())

@@ -47,7 +47,7 @@ var commentLines = regexp.MustCompile(`(?m)^\t*# .*\n`)
 func render(at layout.Layout) string {
 	services := component.EtcdDefinition(at) + service.Where(at) + service.ProbeScript(component.Watched(at), askName)
 	text := strings.Replace(probeText, "# @SERVICES@\n", services, 1)
-	text = strings.Replace(text, "# @OVERRIDES@\n", service.OverridesScript, 1)
+	text = strings.Replace(text, "# @OVERRIDES@\n", service.OverridesScript+packageText, 1)
 	text = strings.Replace(text, "@ROTATION@", component.HAProxyServers(at), 1)
 	text = strings.Replace(text, "@IMAGES@", component.ListImages(at), 1)
 	text = service.DigestScript + service.DockerSocket + text
@@ -126,6 +126,9 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	mayRunKubeVIP := g.Host(id).Node.ControlPlane && g.Base.Spec.LoadBalancer.Kind == spec.ExternalBalancer
 	if (g.Base.Local() || mayRunKubeVIP) && g.File.Spec.ControlPlaneEndpoint != "" {
 		vars["RESOLVE"] = []string{g.File.EndpointHost()}
+	}
+	if g.NeedsPackagedRuntime() { // whether this host is a new one may not be known yet
+		vars["OLD_KUBELET"] = []string{"yes"}
 	}
 	vars["SYSCTLS"] = slices.Collect(maps.Keys(g.Host(id).System.Sysctls))
 	vars["NEEDS"] = lists.Map(g.NeedsOf(id), func(n goal.Need) string { return n.Command })

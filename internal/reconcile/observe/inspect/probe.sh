@@ -124,7 +124,9 @@ is_active $UNIT_ETCD || { [ -d $AT_ETCD_DATA/member ] && recent_log $UNIT_ETCD |
 # The last fatal line since etcd last opened its database, and the newest snapshot.
 if ! is_active $UNIT_ETCD && [ -d $AT_ETCD_DATA/member ]; then
 	frame "etcd-fatal"
-	if [ -e "$AT_MANIFESTS/$UNIT_ETCD.yaml" ]; then
+	if [ -e "$AT_MANIFESTS/$UNIT_ETCD.yaml" ] && [ -n "$dockershim" ]; then
+		[ "$docker_images" = failed ] || docker_logs $UNIT_ETCD 1 --tail 1000
+	elif [ -e "$AT_MANIFESTS/$UNIT_ETCD.yaml" ]; then
 		ls -t $AT_POD_LOGS/kube-system_$UNIT_ETCD-*/*/*.log | head -n 1 | xargs -r tail -n 1000 | cut -d ' ' -f 4-
 	else
 		timeout 5 journalctl -q -u $UNIT_ETCD -n 1000 -o cat --no-pager
@@ -171,7 +173,10 @@ done
 frame "images"
 key= list= why= v=$(stat -c '%d:%i:%s:%.9Z' $AT_CONTAINERD_IMAGES 2>/dev/null)
 [ ! -f $AT_RUN/images ] || { read -r key; while read -r l; do list="$list$l$NL"; done; } <$AT_RUN/images
-if [ -z "$v" ] || [ "$key" != "$v" ] || [ $AT_CONTAINERD_SOCKET -nt $AT_CONTAINERD_IMAGES ]; then
+if [ -n "$dockershim" ]; then
+	list=$(echo "$docker_images" | cut -s -d ' ' -f 2)
+	[ "$docker_images" != failed ] || why="Docker does not list its images"
+elif [ -z "$v" ] || [ "$key" != "$v" ] || [ $AT_CONTAINERD_SOCKET -nt $AT_CONTAINERD_IMAGES ]; then
 	list=
 	if ! is_up $UNIT_CONTAINERD; then
 		[ -z "$v" ] || why="$UNIT_CONTAINERD is not running"

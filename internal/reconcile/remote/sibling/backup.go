@@ -68,6 +68,10 @@ func isPackaged(binary string) bool {
 // installSaved installs binaries where a saved unit expects them, and returns their paths. It also creates the unit's directories,
 // because staging etcd's data would make their parents accessible only to root.
 func installSaved(ctx context.Context, e remote.Env, v model.Component) ([]string, error) {
+	plugins := lists.Map(e.Goal.CNIPlugins(), func(name string) string { return path.Join(e.Goal.Layout.CNI.Others[0], name) })
+	if v == model.Containerd && e.Goal.Layout.OnDocker() { // the new host has its own
+		return installAt(ctx, e, plugins)
+	}
 	from, err := savedOriginal(e, v)
 	if err != nil {
 		return nil, err
@@ -83,10 +87,13 @@ func installSaved(ctx context.Context, e remote.Env, v model.Component) ([]strin
 	}
 	paths := lists.Map(goal.UnitBinaries[v], func(name string) string { return path.Join(path.Dir(binary), name) })
 	if v == model.Containerd {
-		for _, name := range e.Goal.CNIPlugins() {
-			paths = append(paths, path.Join(e.Goal.Layout.CNI.Others[0], name))
-		}
+		paths = append(paths, plugins...)
 	}
+	return installAt(ctx, e, paths)
+}
+
+// installAt installs quorate's binaries at the given paths, and returns those.
+func installAt(ctx context.Context, e remote.Env, paths []string) ([]string, error) {
 	binaries := lists.Map(paths, func(p string) artifact.File { return e.Goal.Host(e.ID()).Built.Binary(path.Base(p)) })
 	if _, err := remote.Place(ctx, e, binaries); err != nil {
 		return nil, err

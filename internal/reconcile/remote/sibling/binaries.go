@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
@@ -87,11 +88,15 @@ func copyTo(ctx context.Context, e remote.Env, all map[string]Binary) error {
 
 // BinariesOf lists a component's binaries on a host that runs it.
 func BinariesOf(ctx context.Context, e remote.Env, h host.Host, v model.Component) ([]Binary, error) {
+	if v == model.Containerd && e.Goal.Layout.OnDocker() { // the new host has its own
+		return listBinaries(ctx, e, h, "plugins", nil)
+	}
 	u, err := remote.ReadUnit(ctx, h, e.Goal.Layout.Service(v), v)
 	if err != nil {
 		return nil, err
 	}
-	if by := u.Flags().One("container-runtime-endpoint"); v == model.Kubelet && by != "" && !e.Goal.Layout.Containerd.Is(by) {
+	by := u.Flags().One("container-runtime-endpoint")
+	if v == model.Kubelet && by != "" && path.Base(by) != "dockershim.sock" && !e.Goal.Layout.Containerd.Is(by) {
 		return nil, host.Errorf(h.Name(), "its kubelet uses the container runtime at %s, and only containerd can be copied to another host: "+
 			"set the new host up manually, then run adopt again", by)
 	}
@@ -100,6 +105,9 @@ func BinariesOf(ctx context.Context, e remote.Env, h host.Host, v model.Componen
 	}
 	command := `list "$@"`
 	if v == model.Containerd {
+		if !release.NoDockershim.In(e.Goal.Artifacts.Versions.Kubernetes) { // a containerd of that time may use an older shim
+			command += " containerd-shim containerd-shim-runc-v1"
+		}
 		command += "\nplugins"
 	}
 	return listBinaries(ctx, e, h, command, append([]string{u.Binary()}, strings.Fields(companions[v])...))

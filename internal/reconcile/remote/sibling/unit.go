@@ -107,6 +107,10 @@ func neededPaths(e remote.Env, v model.Component, u edit.Unit) []string {
 		out = append(out, at.PKI.EtcdClient.Cert, at.PKI.EtcdClient.Key, at.PKI.APIClient.Cert, at.PKI.APIClient.Key)
 	case model.Containerd:
 		out = append(out, at.Containerd.Config, backup.WithFiles+at.Containerd.Registries, backup.WithFiles+at.CNI.Conf, at.Own.Crictl)
+	case model.Kubelet:
+		if at.OnDocker() { // dockershim calls the CNI plugins
+			out = append(out, backup.WithFiles+at.CNI.Conf)
+		}
 	case model.Nginx:
 		if prefix := u.Flags().One("p"); prefix != "" {
 			out = append(out, backup.WithDirs+strings.TrimRight(prefix, "/"))

@@ -2,7 +2,7 @@
 
 # stop_gently NAME: stops a unit, or lets the kubelet terminate a static pod.
 stop_gently() {
-	k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ) crictl=
+	k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ) crictl= dockershim=
 	if [ -e "$AT_MANIFESTS/$1.yaml" ]; then stop_services "$1"; else no_unit "$1" || systemctl stop "$1.service"; fi
 }
 

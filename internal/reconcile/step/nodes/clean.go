@@ -36,7 +36,7 @@ var cleanUnitsText string
 const cleanUnit = "clean"
 
 func cleanOwn() string     { return "found=\n" + cleanWith("") }
-func cleanAdopted() string { return "found=yes\n" + service.DockerSocket + cleanWith(cleanAdoptedText) }
+func cleanAdopted() string { return "found=yes\n" + cleanWith(cleanAdoptedText) }
 func cleanUnits() string {
 	return timer.Script + strings.Replace(cleanUnitsText, "@FENCE@\n", DropFenceUnit, 1)
 }
@@ -47,7 +47,7 @@ func cleanWith(part string) string {
 	for _, argv := range component.PodNetworkLeftovers() {
 		fmt.Fprintf(&b, "%s 2>/dev/null\n", strings.Join(argv, " "))
 	}
-	return timer.Script + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", cleanPluginText+part,
+	return timer.Script + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", service.Runtime+cleanPluginText+part,
 		"@KUBE_VIP@", run.ReleaseKubeVIPScript, "@FENCE@\n", DropFenceUnit).Replace(cleanText)
 }
 

@@ -12,10 +12,10 @@ export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 cluster=$1 mode=$2
 shift 2
 to_destroy=" $* "
-# A container runtime that has other users stays, with its containers and images.
+# A container runtime that may have other users stays, with its containers and images.
 shared_runtime=
-if [ -e $AT_RUNTIME ] || [ -e /var/lib/docker ]; then shared_runtime=yes; fi
-marker=$AT_MARKER bin=$AT_BIN sock=${docker:-unix://$AT_CONTAINERD_SOCKET}
+if [ -e $AT_RUNTIME ] || [ -e /var/lib/docker ] || { [ -e /usr/bin/containerd ] && [ ! -e $AT_BIN/containerd ]; }; then shared_runtime=yes; fi
+marker=$AT_MARKER bin=$AT_BIN
 kubelet=$UNIT_KUBELET.service containerd=$UNIT_CONTAINERD.service etcd=$UNIT_ETCD.service
 held=$AT_CONTAINERD_ROOT
 if [ -f $AT_RUNTIME ]; then # the socket is named after the unit: containerd or crio
@@ -164,20 +164,18 @@ pods() {
 	grep -s -H kubepods /proc/[0-9]*/cgroup |
 		awk -F/ -v base="$base" '{ n[$3] += gsub(/kubepods/, "") } END { for (p in n) if (n[p] > base) print p }'
 	for f in $(grep -s -a -l containerd-shim-runc-v2 /proc/[0-9]*/cmdline); do
-		if tr '\0' ' ' <"$f" 2>/dev/null | grep -q '^[^ ]*containerd-shim-runc-v2 .*-namespace k8s.io '; then echo "$f" | cut -d/ -f3; fi
+		if tr '\0' ' ' 2>/dev/null <"$f" | grep -q '^[^ ]*containerd-shim-runc-v2 .*-namespace k8s.io '; then echo "$f" | cut -d/ -f3; fi
 	done
 }
 
-crictl=$bin/crictl
-[ -x "$crictl" ] || crictl=$(command -v crictl)
 @FOUND@
 remove_pods() {
-	if [ -n "$crictl" ] && { [ -n "${docker:-}" ] || systemctl is-active -q $containerd; }; then
+	if [ -n "$crictl$dockershim" ] && { [ -n "$docker$dockershim" ] || systemctl is-active -q $containerd; }; then
 		# In "stop" mode, etcd's static pod keeps running, as its unit would.
-		stay= all=-a
-		[ "$mode" = clean ] || stay=$("$crictl" -r $sock -i $sock pods -q --namespace kube-system --name "^$UNIT_ETCD-" 2>/dev/null)
-		if [ -n "$stay" ]; then all=$("$crictl" -r $sock -i $sock pods -q | grep -vxF "$stay"); fi
-		[ -z "$all" ] || timeout 120 "$crictl" -r $sock -i $sock rmp -f $all >/dev/null 2>&1 || true
+		stay=
+		[ "$mode" = clean ] || stay=$(static_pods $UNIT_ETCD 2>/dev/null) || return 0
+		all=$(all_pods 2>/dev/null | grep -vxF "$stay")
+		[ -z "$all" ] || delete_pods $all >/dev/null 2>&1 || true
 	fi
 	[ "$mode" = clean ] || return 0
 	if managed_units | grep -qxF $containerd; then systemctl stop $containerd || die "$containerd does not stop"; fi

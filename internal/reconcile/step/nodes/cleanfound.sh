@@ -12,21 +12,23 @@ check_stoppable() {
 		die "$etcd, which quorate did not write, is still running: stop and disable it, then run the same command again"
 	fi
 	[ -z "$(pods)" ] || {
-		[ -n "$crictl" ] || die "crictl is not on this host, and without it its pods cannot be stopped: install cri-tools, then run the same command again"
-		timeout 30 "$crictl" -r $sock -i $sock pods -q >/dev/null 2>&1 ||
-			die "the container runtime does not respond on $sock, so the pods cannot be stopped: start it, then run the same command again"
+		[ -n "$crictl$dockershim" ] ||
+			die "this host has no crictl for its runtime, so its pods cannot be stopped: install cri-tools, then run the same command again"
+		all_pods >/dev/null 2>&1 && return
+		[ -z "$dockershim" ] || die "Docker does not respond, so the pods cannot be stopped: start it, then run the same command again"
+		die "the container runtime does not respond on $cri, so the pods cannot be stopped: start it, then run the same command again"
 	}
 }
 
 # forget_pods: removes the runtime's records of pods that were slow to terminate.
 forget_pods() {
-	[ -n "$crictl" ] || return 0
+	[ -n "$crictl$dockershim" ] || return 0
 	for i in 1 2 3 4 5; do
-		list=$("$crictl" -r $sock -i $sock pods -q 2>/dev/null)
+		list=$(all_pods 2>/dev/null)
 		[ -n "$list" ] || return 0
-		timeout 60 "$crictl" -r $sock -i $sock rmp -f $list >/dev/null 2>&1 || sleep 1
+		delete_pods $list >/dev/null 2>&1 || sleep 1
 	done
-	echo "left pods that the container runtime does not remove: crictl rmp -f" $list
+	echo "left pods that the container runtime does not remove: ${crictl:+crictl rmp}${dockershim:+docker rm} -f" $list
 }
 
 # is_kubeadm_key FILE: succeeds if the file is one of the keys or kubeconfigs that kubeadm generates for each host.

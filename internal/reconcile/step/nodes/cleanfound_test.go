@@ -95,7 +95,7 @@ func TestUnrelatedEtcdUnitIsLeftAlone(t *testing.T) {
 		env := filepath.Join(t.TempDir(), "env")
 		testenv.WriteFile(t, env, "ETCD_DATA_DIR="+c.data+"\n", 0o600)
 		out, err := exec.Command("sh", "-uc", `UNIT_ETCD=etcd etcd=etcd.service AT_ETCD_DATA=/srv/etcd AT_ETCD_CA_CERT=$1 env=$2
-systemctl() { [ "$1" != show ] || echo "$env (ignore_errors=no)"; }
+systemctl() { [ "$1" != show ] || echo "EnvironmentFiles=$env (ignore_errors=no)"; }
 disable_units() { echo "stopped $1"; }
 `+cleanEtcdText+"stop_etcd_unit", "sh", c.ca, env).CombinedOutput()
 		if err != nil || (string(out) == "stopped etcd.service\n") != c.member {
@@ -133,7 +133,8 @@ func TestCleanNeedsTheRuntimeWhilePodsRun(t *testing.T) {
 	for _, c := range []struct{ crictl, pods, want string }{
 		{"false", "7", "does not respond on unix:///cri.sock"}, {"", "7", "install cri-tools"}, {"false", "", "able"}, {"true", "7", "able"},
 	} {
-		out, _ := exec.Command("sh", "-uc", `mode=stop crictl=$1 sock=unix:///cri.sock running=$2
+		out, _ := exec.Command("sh", "-uc", `mode=stop crictl=$1 dockershim= cri=unix:///cri.sock running=$2
+all_pods() { $crictl; }
 pods() { echo "$running"; }
 die() { echo "$1"; exit 1; }
 `+shellFunction(t, cleanAdoptedText, "check_stoppable")+"check_stoppable && echo able", "sh", c.crictl, c.pods).CombinedOutput()

@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/remote"
@@ -78,10 +79,12 @@ func (s Images) imports(ctx context.Context, e remote.Env, h *goal.Host, f artif
 		_, err = remote.ShDetached(ctx, e, "import images", "images", at.Script(crioImagesText), append([]string{where[f.Name]}, images...)...)
 		return err
 	}
-	_, err = remote.ShDetached(ctx, e, "import images", "images", `"$1" -n k8s.io images import --local "$2" >/dev/null`,
-		e.Goal.Layout.Binary("ctr"), where[f.Name])
+	_, err = remote.ShDetached(ctx, e, "import images", "images", e.Goal.Layout.Script(service.Runtime+importText), where[f.Name])
 	return err
 }
+
+//go:embed import.sh
+var importText string
 
 //go:embed runtime.sh
 var runtimeText string
@@ -99,7 +102,7 @@ func checkRuntime(ctx context.Context, e remote.Env, h *goal.Host) error {
 	if e.Goal.Bridged() {
 		bridged = "yes"
 	}
-	_, err := remote.ShDetached(ctx, e, "check the container runtime", "runtime", of.Layout.Script(runtimeText),
+	_, err := remote.ShDetached(ctx, e, "check the container runtime", "runtime", of.Layout.Script(service.Runtime+runtimeText),
 		of.ImagePause, bridged, strings.Join(e.Goal.CNIPlugins(), " "))
 	return remote.WithStderr(err)
 }

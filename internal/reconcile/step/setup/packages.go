@@ -3,10 +3,13 @@ package setup
 import (
 	"context"
 	_ "embed"
+	"fmt"
 	"path"
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -60,6 +63,10 @@ func (s Packages) Do(ctx context.Context, e remote.Env) error {
 		Text: text + installScript, Unit: "packages",
 		Args: []string{strings.Join(debian, " "), strings.Join(redhat, " "), strings.Join(lacks.List(), " "),
 			e.Goal.Layout.Nginx.Stream, e.Goal.Layout.Nginx.Stream64}})
+	if err != nil && lacks.Has(layout.PackagedContainerd) {
+		return fmt.Errorf("%w; a kubelet before %s needs containerd 1.x: if the distribution has none, install containerd.io 1.6 or 1.7 from "+
+			"Docker's repository, then apply again", err, release.CRIv1)
+	}
 	return err
 }
 

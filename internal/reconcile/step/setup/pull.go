@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/lists"
@@ -18,7 +19,9 @@ import (
 )
 
 //go:embed pull.sh
-var pullText string
+var pullScript string
+
+var pullText = service.Runtime + pullScript
 
 const (
 	pullSilence = 8 * time.Second // a registry that sends no data for this long counts as unreachable

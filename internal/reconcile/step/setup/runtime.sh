@@ -1,7 +1,7 @@
 # Checks that the host's own container runtime is configured for the kubelet, and links missing CNI plugins into its plugin directory.
-# $1: the sandbox image; $2: "yes" if quorate manages the pod network; $3: the plugins.
+# $1: the sandbox image; $2: "yes" if quorate manages the pod network; $3: the plugins. Needs service.Runtime.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-crictl="$AT_BIN/crictl -r unix://$AT_CONTAINERD_SOCKET -i unix://$AT_CONTAINERD_SOCKET"
+ctr="$AT_BIN/ctr -a $AT_CONTAINERD_SOCKET -n k8s.io"
 bad() {
 	echo "the host's own $UNIT_CONTAINERD $1" >&2
 	exit 1
@@ -23,12 +23,20 @@ fi
 # value NAME: prints the first non-empty value of a setting, without a trailing slash.
 value() { printf '%s\n' "$dump" | sed -n "s/^ *\($1\) = \[\{0,1\}['\"]\([^'\"]\{1,\}\)['\"].*/\2/p" | sed '1!d; s|/$||'; }
 
-timeout 20 $crictl info >/dev/null 2>&1 || bad "does not respond to CRI requests; $cri_hint"
+if [ -n "$crictl" ]; then
+	serves_cri() { timeout 20 "$crictl" -r "$cri" -i "$cri" info; }
+	obtain() { [ -n "$(runtime images -q "$1")" ] || timeout 60 "$crictl" -r "$cri" -i "$cri" pull "$1"; }
+else # see old_containerd
+	serves_cri() { timeout 20 $ctr plugins ls | grep -E ' cri .* ok *$'; }
+	obtain() { $ctr images ls -q | grep -xF "$1" || timeout 60 $ctr images pull --local "$1"; }
+fi
+
+serves_cri >/dev/null 2>&1 || bad "does not respond to CRI requests; $cri_hint"
 case $dump in *"$systemd"*) ;; *)
 	bad "does not use the systemd cgroup driver, as the kubelet does; set $systemd$where, and restart it" ;;
 esac
 pause=$(value "$pause_in")
-if [ "$pause" != "$1" ] && [ -z "$($crictl images -q "$pause" 2>/dev/null)" ] && ! timeout 60 $crictl pull "$pause" >/dev/null 2>&1; then
+if [ "$pause" != "$1" ] && ! obtain "$pause" >/dev/null 2>&1; then
 	bad "starts pods with the image $pause, which it neither has nor can pull; set $pause_is to $1, which quorate provides, and restart it"
 fi
 [ "$2" = yes ] || exit 0

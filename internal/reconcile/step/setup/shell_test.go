@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/util/shelltest"
 )
 
@@ -14,7 +15,9 @@ func TestShellcheck(t *testing.T) {
 		at.Script(settingsScript),
 		at.Script(namesScript),
 		at.Script(crioImagesText),
-		at.Script(runtimeText),
+		at.Script(service.Runtime+runtimeText),
+		at.Script(service.Runtime+importText),
+		at.Script(service.Runtime+restartProxyText),
 		at.Script(pullText),
 	)
 }

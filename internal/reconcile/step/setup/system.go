@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/remote"
@@ -122,12 +123,13 @@ func (s System) restartProxy(ctx context.Context, e remote.Env, old, block strin
 	if noPod || !have.Runs(model.Kubelet) || topology.Resolve(old, name) == topology.Resolve(block, name) {
 		return nil
 	}
-	socket := e.Goal.LayoutOn(s.ID).Containerd.Endpoint()
 	_, err := remote.Sh(ctx, e, "restart kube-proxy so that it rereads the hosts file",
-		`ids=$("$1" -r "$2" -i "$2" ps -q --name '^kube-proxy$') || exit 1
-[ -z "$ids" ] || "$1" -r "$2" -i "$2" stop $ids >/dev/null`, e.Goal.Layout.Binary("crictl"), socket)
+		e.Goal.LayoutOn(s.ID).Script(service.Runtime+restartProxyText))
 	return err
 }
+
+//go:embed restartproxy.sh
+var restartProxyText string
 
 //go:embed settings.sh
 var settingsScript string
