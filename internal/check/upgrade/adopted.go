@@ -72,7 +72,7 @@ func (l *checker) manifest(id model.HostID, v model.Component, is service.State,
 // image checks that a running image is from the same repository as the one that quorate provides, because an upgrade changes only the
 // tag.
 func (l *checker) image(is, brought string) {
-	if service.SameRepository(is, brought) {
+	if service.SameImage(is, brought) {
 		return
 	}
 	name, _ := service.SplitImage(is)

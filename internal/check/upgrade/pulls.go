@@ -33,7 +33,7 @@ const resolveTimeout = 5 * time.Second // for each image and registry
 // pulls reports which nodes of a cluster with its own image names can fetch the images of a version. It downloads no layers.
 func pulls(ctx context.Context, ob *observe.Observation, to string, on func(model.HostID) host.Host) (found finding.List) {
 	g := ob.Goal
-	versions, err := artifact.Resolve(to, g.File.Spec.Artifacts.Versions)
+	versions, err := artifact.Resolve(to, g.File.Spec.VersionOverrides(to))
 	if !g.File.Spec.Adopted.OwnImages() || err != nil { // another check reports an unknown version
 		return nil
 	}

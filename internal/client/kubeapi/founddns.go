@@ -57,16 +57,21 @@ func (c *Client) FoundDNS(ctx context.Context) (FoundDNS, error) {
 
 func dnsVersion(image string) string { return strings.TrimPrefix(service.ImageVersion(image), "v") }
 
-// Behind reports whether the given image is a newer version.
+// Behind reports whether the given image is a newer version, or the same one in kubeadm's new default registry.
 func (d FoundDNS) Behind(image string) bool {
-	return d.Image != "" && release.Compare(dnsVersion(d.Image), dnsVersion(image)) < 0
+	return d.Image != "" && release.Compare(dnsVersion(d.Image), dnsVersion(image)) < 0 || d.onlyMoves(image)
+}
+
+func (d FoundDNS) onlyMoves(image string) bool {
+	return dnsVersion(d.Image) == dnsVersion(image) && service.ChangesRegistry(d.Image, image) &&
+		strings.HasPrefix(image, release.Registry(release.NewRegistry.String()))
 }
 
 // CorefileFor migrates the Corefile for a newer image, or returns why that is impossible. The text is unchanged unless it uses
 // something that was removed.
 func (d FoundDNS) CorefileFor(image string) (string, error) {
 	is, _ := service.SplitImage(d.Image)
-	if ours, _ := service.SplitImage(image); !service.SameRepository(is, ours) {
+	if ours, _ := service.SplitImage(image); !service.SameImage(is, ours) {
 		return "", fmt.Errorf("its image is %s, and the new one would be %s", is, ours)
 	}
 	from, to := dnsVersion(d.Image), dnsVersion(image)
@@ -94,5 +99,8 @@ func (c *Client) UpgradeDNS(ctx context.Context, is FoundDNS, image string) erro
 	if err != nil {
 		return fmt.Errorf("upgrade CoreDNS: %w", err)
 	}
-	return c.setImage(ctx, dnsPath, "coredns", service.Retagged(is.Image, image))
+	if !is.onlyMoves(image) {
+		image = service.Retagged(is.Image, image)
+	}
+	return c.setImage(ctx, dnsPath, "coredns", image)
 }

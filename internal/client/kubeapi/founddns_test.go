@@ -28,3 +28,14 @@ func TestCorefileFor(t *testing.T) {
 		t.Error("a newer one, or none, is behind")
 	}
 }
+
+func TestDNSFollowsTheRegistry(t *testing.T) {
+	const corefile = ".:53 {\n errors\n health {\n lameduck 5s\n }\n forward . /etc/resolv.conf {\n max_concurrent 1000\n }\n}\n"
+	is := FoundDNS{Image: "k8s.gcr.io/coredns/coredns:v1.8.0", Corefile: corefile}
+	for _, version := range []string{"1.8.0", "1.8.4", "1.12.1"} {
+		image := "registry.k8s.io/coredns/coredns:v" + version
+		if text, err := is.CorefileFor(image); !is.Behind(image) || err != nil || text != corefile {
+			t.Errorf("%s: behind: %t; %v; %s", image, is.Behind(image), err, text)
+		}
+	}
+}

@@ -59,11 +59,10 @@ var DroppedKubeadmGates = map[string]Since{"IPv6DualStack": 24, "UnversionedKube
 	"UpgradeAddonsBeforeControlPlane": 31, "EtcdLearnerMode": 33, "WaitForAllControlPlaneComponents": 35,
 	"ControlPlaneKubeletLocalMode": 36, "NodeLocalCRISocket": 37}
 
-// How upgrades differ for old clusters.
-const (
-	// RecreatedStaticPods is the first kubelet that reliably starts a static pod whose manifest was briefly removed.
-	RecreatedStaticPods Since = 27
-	// Modern clusters have all of kubeadm's current API objects. Their hosts keep the binaries of earlier versions, and their
-	// files pin an adopted etcd's version for good.
-	Modern Since = 30
-)
+// RecreatedStaticPods is the first kubelet that reliably starts a static pod whose manifest was briefly removed.
+const RecreatedStaticPods Since = 27
+
+// IsDefaultRegistry reports whether a registry is kubeadm's default in any version.
+func IsDefaultRegistry(name string) bool {
+	return name == Registry(Adoption.String()) || name == Registry(NewRegistry.String())
+}

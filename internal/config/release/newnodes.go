@@ -8,7 +8,8 @@ const (
 	KubeadmPatchesField Since = 22 // kubeadm reads v1beta3, whose InitConfiguration names the patches instead of a flag
 	NoClusterStatus     Since = 22 // kubeadm-config no longer lists the API servers
 	// Recent clusters are like those that quorate creates. In older ones, a new node also gets the cluster's own version of CoreDNS and
-	// kubeadm's annotation with the runtime's socket, and its kubelet gets no setting for cgroup v1.
+	// kubeadm's annotation with the runtime's socket, and its kubelet gets no setting for cgroup v1. Their upgrades also
+	// migrate kubeadm's API objects, include etcd, and delete the binaries of earlier versions.
 	Recent Since = 30
 )
 

@@ -27,6 +27,10 @@ func KubeletSkew(apiServer int) int {
 // SoundEtcd is the first patch of etcd 3.5 whose members stay consistent after a crash. Its /health can also leave quorum out.
 const SoundEtcd = "3.5.3"
 
+// UnitEtcd is the version to which an adopted etcd unit before SoundEtcd is upgraded along with Kubernetes. It stays at 3.5, because
+// backup scripts may need that etcdctl. Like a line of sets.txt, it never changes.
+const UnitEtcd = "3.5.37"
+
 // UnsoundEtcd reports whether a version is one of the patches before SoundEtcd.
 func UnsoundEtcd(version string) bool {
 	return Series(version) == Series(SoundEtcd) && Compare(version, SoundEtcd) < 0

@@ -88,6 +88,9 @@ type Adopted struct {
 	DNSImage string `json:"dnsImage,omitempty"`
 	// The image of etcd's static pods without a tag, if it is in another repository.
 	EtcdImage string `json:"etcdImage,omitempty"`
+	// The versions with which a cluster before 1.30 was adopted. etcd keeps that version until kubernetes.version moves to a later minor
+	// version, and is then upgraded too. artifacts.versions.etcd takes precedence.
+	Versions map[string]string `json:"versions,omitempty" keys:"kubernetes,etcd"`
 	// TCP ports that differ from the defaults.
 	Ports map[string]string `json:"ports,omitempty" keys:"apiServer,etcdClient,etcdPeer,etcdMetrics"`
 	// Names of systemd units that differ from the defaults, by component and without .service.

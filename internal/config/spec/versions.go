@@ -2,7 +2,6 @@ package spec
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"quorate.dev/quorate/internal/config/release"
@@ -27,8 +26,7 @@ func (s Spec) maxUnavailable() (n int, valid bool) {
 // At is the file with the versions of a stop on the way to its own.
 func (c *Cluster) At(stop release.Target) *Cluster {
 	at := *c
-	at.Spec.Kubernetes.Version, at.Spec.Artifacts.Versions = stop.Kubernetes, map[string]string{}
-	maps.Copy(at.Spec.Artifacts.Versions, c.Spec.Artifacts.Versions)
+	at.Spec.Kubernetes.Version, at.Spec.Artifacts.Versions = stop.Kubernetes, c.Spec.VersionOverrides(stop.Kubernetes)
 	// An unmanaged etcd keeps its version, and so does an adopted unit until the file names one.
 	origins := c.Spec.Origins()
 	keepsVersion := origins.EtcdUnmanaged() || origins.Cloned(model.Etcd) && at.Spec.Artifacts.Versions["etcd"] == ""
@@ -41,6 +39,7 @@ func (c *Cluster) At(stop release.Target) *Cluster {
 
 func validateVersions(r *report, c *Cluster) {
 	up := c.Spec.Upgrade
+	validateAdoptedVersions(r, c.Spec.Adopted)
 	validateVersion(r, "spec.kubernetes.version", c.Spec.Kubernetes.Version)
 	for i, stop := range up.Through {
 		if !fullVersion.MatchString("v"+stop) || release.Set(stop) == nil {

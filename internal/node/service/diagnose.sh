@@ -1,14 +1,14 @@
-# last_lines: a filter that keeps the last lines of a log, without stack traces.
+# last_lines: a filter that keeps the last lines of a log, without stack traces, or the usage text that follows an unknown flag.
 last_lines() {
 	grep -vE '^[[:space:]]|^goroutine |^created by |^[[:alnum:]_./*()-]+\([^ ]*(, [^ ]*)*\)$|"level":"info"|^$' |
-		tail -n 12 | cut -c1-500 || true
+		grep -vxE 'Usage:|Flags:|[[:alpha:] -]+ flags:' | tail -n 12 | cut -c1-500 || true
 }
 
 # diagnose_unit NAME: prints a unit's state, drop-ins and journal, and the recent denials if SELinux is enforcing.
 diagnose_unit() {
 	systemctl is-active "$1" || true
 	systemctl show -p DropInPaths "$1" | grep '=.' || true
-	journalctl -q -u "$1" -n 300 --no-pager -o cat 2>/dev/null | last_lines
+	journalctl -q -u "$1" -n 1000 --no-pager -o cat 2>/dev/null | last_lines
 	if [ "$(getenforce 2>/dev/null)" = Enforcing ]; then
 		echo 'SELinux is enforcing on this host; to see denials: ausearch -m AVC -ts recent (a node-local load balancer needs: setsebool -P httpd_can_network_connect 1)'
 		ausearch -m AVC -ts recent 2>/dev/null | grep -o 'avc: .*' | tail -n 3 | cut -c1-300 || true

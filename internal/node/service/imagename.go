@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"github.com/google/go-containerregistry/pkg/name"
+
+	"quorate.dev/quorate/internal/config/release"
 )
 
 // DockerHub is the registry of an image name that has none.
@@ -29,4 +31,14 @@ func SameRepository(a, b string) bool {
 	a, _ = SplitImage(a)
 	b, _ = SplitImage(b)
 	return NormalImage(a) == NormalImage(b)
+}
+
+// SameImage is like SameRepository, but takes kubeadm's former and current default registries for one.
+func SameImage(a, b string) bool { return SameRepository(a, b) || ChangesRegistry(a, b) }
+
+// ChangesRegistry reports whether two images have the same name, each in another of kubeadm's default registries.
+func ChangesRegistry(a, b string) bool {
+	from, a, _ := strings.Cut(a, "/")
+	to, b, _ := strings.Cut(b, "/")
+	return from != to && release.IsDefaultRegistry(from) && release.IsDefaultRegistry(to) && SameRepository(a, b)
 }

@@ -39,10 +39,13 @@ func ImageVersion(image string) string {
 }
 
 // Retagged returns an adopted image with the tag of the wanted one. An image that already has that version, or whose tag is not a
-// version, is returned unchanged.
+// version, is returned unchanged. A new version also follows kubeadm's default registry.
 func Retagged(image, wanted string) string {
 	if is := ImageVersion(image); is == "" || wanted == "" || is == ImageVersion(wanted) {
 		return image
+	}
+	if ChangesRegistry(image, wanted) {
+		return wanted
 	}
 	name, _ := SplitImage(image)
 	_, tag := SplitImage(wanted)
@@ -55,7 +58,7 @@ func versionOf(text, name, running string) (version string, fromRuntime bool) {
 	image := manifestOf(text, name).image
 	repository, _ := SplitImage(image)
 	for word := range strings.SplitSeq(running, `"`) {
-		if strings.HasSuffix(repository, "/"+name) && SameRepository(word, image) && ImageVersion(word) != "" {
+		if strings.HasSuffix(repository, "/"+name) && SameImage(word, image) && ImageVersion(word) != "" {
 			return ImageVersion(word), true
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
@@ -166,14 +167,21 @@ func (m *maker) keys() {
 	}
 }
 
-// versions pins the version of a static pod etcd if it is not the default for this Kubernetes version.
+// versions pins the version of a static pod etcd if it is not the default for this Kubernetes version. An old cluster's etcd is
+// only recorded, so that it follows an upgrade.
 func (m *maker) versions() {
 	v, err := artifact.Resolve(m.file.Spec.Kubernetes.Version, nil)
 	if err != nil {
 		return // reported when the file is validated
 	}
 	etcd, _, _ := strings.Cut(imageTag(m.first.Seen, "etcd"), "-")
-	if etcd != "" && etcd != v.Etcd && m.cc.Etcd.External == nil {
+	switch s := &m.file.Spec; {
+	case s.Adopted.EtcdUnit:
+		s.RecordAdoptedEtcd(slices.MaxFunc(append(lists.Map(m.Members, func(x Member) string { return x.Version }), ""), release.Compare))
+	case m.cc.Etcd.External != nil:
+	case !release.Recent.In(s.Kubernetes.Version):
+		s.RecordAdoptedEtcd(strings.TrimPrefix(etcd, "v"))
+	case etcd != "" && etcd != v.Etcd:
 		m.file.Spec.Artifacts.Versions = map[string]string{"etcd": etcd}
 	}
 }

@@ -43,6 +43,9 @@ func Apply(ctx context.Context, e remote.Env, r change.Request) error {
 		}
 		sets[method] = append(sets[method], v)
 	}
+	if err := change.CheckFlags(ctx, e, r); err != nil {
+		return err
+	}
 	for method, set := range sets {
 		if r.Set = set; len(set) == 0 {
 			continue

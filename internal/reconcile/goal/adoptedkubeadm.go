@@ -32,7 +32,7 @@ func (g *Goal) wantAdoptedAddons() {
 		addons[ProxyAddon] = model.Valid(g.Artifacts.Versions.Kubernetes)
 	}
 	if g.Upgraded && !file.Adopted.PinsDNS() {
-		addons[DNSAddon] = model.Valid(g.Artifacts.Versions.CoreDNS)
+		addons[DNSAddon] = model.Valid(g.Base.ImageCoreDNS)
 	}
 	if file.LoadBalancer.Ours() || g.Base.Local() || g.movedServer() {
 		addons[addon.AddonKubeProxy] = model.Valid(service.AsFound)

@@ -3,6 +3,7 @@ package goal
 import (
 	"path"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/release"
@@ -30,6 +31,12 @@ func (g *Goal) upgraded(seen map[model.HostID]HostTraits) bool {
 	sent := func(is HostTraits, version string) bool {
 		return slices.Contains(is.Brought, path.Join(g.Layout.Own.Versions, "kubectl@"+version))
 	}
+	earlier := func(link string) bool {
+		version, found := strings.CutPrefix(path.Base(link), "kubectl@")
+		return found && release.Compare(version, to) < 0
+	}
+	adopted := func(h spec.Host) bool { return g.File.IsFound(h.Name) && !seen[model.HostID(h.Name)].Blank }
+	replaced := !slices.ContainsFunc(g.File.Spec.Hosts, func(h spec.Host) bool { return h.Has(spec.RoleControlPlane) && adopted(h) })
 	begun := false
 	for _, h := range g.File.Spec.Hosts {
 		is := seen[model.HostID(h.Name)]
@@ -37,8 +44,10 @@ func (g *Goal) upgraded(seen map[model.HostID]HostTraits) bool {
 		if other && release.Compare(is.APIServer, to) > 0 && !sent(is, is.APIServer) {
 			return false
 		}
-		// A host that is added to a kubeadm cluster gets the file's version in any case.
-		counts := !g.Layout.Origins.Kubeadm() || g.File.IsFound(h.Name) && !is.Blank
+		// A host that is added to a kubeadm cluster gets the file's version in any case. Once such hosts have replaced the control
+		// plane, an earlier version on one of them shows the upgrade.
+		counts := !g.Layout.Origins.Kubeadm() || adopted(h) ||
+			replaced && h.Has(spec.RoleControlPlane) && slices.ContainsFunc(is.Brought, earlier)
 		begun = begun || other || sent(is, to) && counts
 	}
 	return begun

@@ -42,3 +42,13 @@ func TestOnlyOwnUpgradesAreTakenBack(t *testing.T) {
 		}
 	}
 }
+
+func TestAddonsFollowAReplacedControlPlane(t *testing.T) {
+	now := build(t, convertFile, nil).VersionLink("kubectl")
+	for want, brought := range map[bool][]string{false: {now}, true: {now, path.Join(path.Dir(now), "kubectl@v1.35.4")}} {
+		g := build(t, convertFile, map[model.HostID]HostTraits{"cp1": {Blank: true}, "cp2": {APIServer: "v1.36.3", Brought: brought}})
+		if _, follows := g.Want.Addons[ProxyAddon]; follows != want {
+			t.Errorf("with %v, kube-proxy is upgraded: %t", brought, follows)
+		}
+	}
+}

@@ -64,7 +64,8 @@ func (b Built) Binary(name string) artifact.File {
 // VersionsOf resolves the component versions that a cluster file specifies.
 func VersionsOf(file *spec.Cluster) (artifact.Versions, error) {
 	older := file.Spec.Emulated()
-	v, err := artifact.Resolve(cmp.Or(older, file.Spec.Kubernetes.Version), file.Spec.Artifacts.Versions)
+	kubernetes := cmp.Or(older, file.Spec.Kubernetes.Version)
+	v, err := artifact.Resolve(kubernetes, file.Spec.VersionOverrides(kubernetes))
 	if older != "" {
 		v.Ahead = file.Spec.Kubernetes.Version
 	}

@@ -13,7 +13,7 @@ import (
 
 // etcdSpares returns the binaries that replace those of an adopted etcd unit. The unit keeps its own until the file names a version.
 func etcdSpares(file *spec.Cluster) []string {
-	if !file.Spec.Origins().Cloned(model.Etcd) || file.Spec.Artifacts.Versions["etcd"] == "" {
+	if !file.Spec.Origins().Cloned(model.Etcd) || file.Spec.VersionOverrides(file.Spec.Kubernetes.Version)["etcd"] == "" {
 		return nil
 	}
 	return EtcdBinaries

@@ -4,8 +4,18 @@ systemctl stop quorate-hold.timer 2>/dev/null || true
 systemctl stop $UNIT_KUBELET
 for n; do
 	t=30
-	# With kubeadm's settings, an API server stops accepting requests at once, and then waits for watches that never end.
-	[ "$n" != $UNIT_API_SERVER ] || grep -qsa -e --shutdown- "/proc/$(own_pids "$n" | head -n 1)/cmdline" || t=5
+	# An API server stops accepting requests after its shutdown delay. Without one of these flags, it then waits for watches that never end.
+	if [ "$n" = $UNIT_API_SERVER ]; then
+		argv=$(tr '\0' ' ' 2>/dev/null <"/proc/$(own_pids "$n" | head -n 1)/cmdline") || true
+		case $argv in
+		*--shutdown-watch-* | *--shutdown-send-*) ;;
+		*--shutdown-delay-duration=[0-9]s\ * | *--shutdown-delay-duration=1[0-9]s\ *)
+			t=${argv#*--shutdown-delay-duration=}
+			t=$((${t%%s*} + 5)) ;;
+		*--shutdown-*) ;;
+		*) t=5 ;;
+		esac
+	fi
 	if [ "$crictl" != $AT_BIN/crictl ]; then # an adopted host, or an old runtime
 		for p in $(own_pids "$n"); do
 			kill "$p" || continue

@@ -64,12 +64,12 @@ func clusterRole(name string, rules ...rbacv1.PolicyRule) runtime.Object {
 	}
 }
 
-func bindIn(namespace, name, role string, to rbacv1.Subject) runtime.Object {
+func bindIn(namespace, name, role string, to ...rbacv1.Subject) runtime.Object {
 	return &rbacv1.RoleBinding{
 		TypeMeta:   metav1.TypeMeta{APIVersion: rbacv1.SchemeGroupVersion.String(), Kind: "RoleBinding"},
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
 		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: role},
-		Subjects:   []rbacv1.Subject{to},
+		Subjects:   to,
 	}
 }
 

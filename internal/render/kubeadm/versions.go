@@ -1,38 +1,40 @@
 package kubeadm
 
 import (
+	"path"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/util/yamlnode"
 )
 
-// droppedGates gives the first minor version whose kubeadm has no use for each of its own feature gates. It refuses unknown ones.
-var droppedGates = map[string]int{"UpgradeAddonsBeforeControlPlane": 31, "EtcdLearnerMode": 33, "WaitForAllControlPlaneComponents": 35,
-	"ControlPlaneKubeletLocalMode": 36, "NodeLocalCRISocket": 37}
-
-// SetVersions sets the Kubernetes version and, unless etcdTag is "", the image tag of a stacked etcd. From 1.32 on, it also converts a
-// v1beta3 document, which kubeadm 1.37 no longer reads, to v1beta4. It does not do so for 1.31, because a rollback from there needs a
-// kubeadm that reads only v1beta3. It removes the feature gates that kubeadm has dropped.
+// SetVersions sets the Kubernetes version and, unless etcdTag is "", the image tag of a stacked etcd. It removes the feature gates and
+// flags that kubeadm has dropped, and converts the document to an API version that the next versions of kubeadm read.
 func (d *Document) SetVersions(kubernetes, etcdTag string) {
 	*at(d.in(), "kubernetesVersion", yaml.ScalarNode) = *scalar(kubernetes)
 	if etcdTag != "" && d.find("etcd", "external") == nil {
 		*at(d.in(parts["etcd"]...), "imageTag", yaml.ScalarNode) = *scalar(etcdTag)
 	}
-	for name, minor := range droppedGates {
-		if gates := d.find("featureGates"); gates != nil && release.Minor(kubernetes) >= minor {
-			gates.Content = withoutKey(gates.Content, name)
+	for name, dropped := range release.DroppedKubeadmGates {
+		if dropped.In(kubernetes) {
+			d.remove(name, "featureGates")
 		}
 	}
+	d.removeMigratedFlags(kubernetes)
 	version := at(d.in(), "apiVersion", yaml.ScalarNode)
-	if version.Value != mapsVersion || release.Minor(kubernetes) < 32 {
+	if path.Base(version.Value) == "v1beta2" && release.StoredV1beta3.In(kubernetes) {
+		*version = *scalar(mapsVersion)
+		d.remove("useHyperKubeImage")
+		d.remove("type", "dns")
+	}
+	if version.Value != mapsVersion || !release.StoredV1beta4.In(kubernetes) {
 		return
 	}
 	*version = *scalar(APIVersion)
-	if api := d.find("apiServer"); api != nil {
-		api.Content = withoutKey(api.Content, "timeoutForControlPlane")
-	}
+	d.remove("timeoutForControlPlane", "apiServer")
 	for _, of := range parts {
 		args := d.find(append(slices.Clone(of), "extraArgs")...)
 		if args == nil {
@@ -43,6 +45,46 @@ func (d *Document) SetVersions(kubernetes, etcdTag string) {
 			list.Content = append(list.Content, argument(pair[0].Value, pair[1].Value))
 		}
 		*args = list
+	}
+}
+
+// removeMigratedFlags removes the extraArgs that only repeat a flag which kubeadm used to write.
+func (d *Document) removeMigratedFlags(kubernetes string) {
+	for component, of := range parts {
+		args := d.find(append(slices.Clone(of), "extraArgs")...)
+		if args == nil {
+			continue
+		}
+		for _, m := range release.Migrations(component, kubernetes) {
+			if value := yamlnode.Value(args, m.Flag); value != nil && m.Covers(value.Value) {
+				args.Content = withoutKey(args.Content, m.Flag)
+			}
+		}
+	}
+}
+
+// MoveRegistry replaces one of kubeadm's default registries with the other. It leaves any other repository alone.
+func (d *Document) MoveRegistry(to string) {
+	const key = "imageRepository"
+	own := yamlnode.Value(d.in(), key)
+	if own == nil || !release.IsDefaultRegistry(own.Value) || !release.IsDefaultRegistry(to) {
+		return
+	}
+	from := own.Value
+	for _, object := range []*yaml.Node{d.in(), d.find("dns"), d.find(parts["etcd"]...)} {
+		if object == nil {
+			continue
+		}
+		if n := yamlnode.Value(object, key); n != nil && (n.Value == from || n.Value == from+"/coredns") {
+			n.Value = to + strings.TrimPrefix(n.Value, from)
+		}
+	}
+}
+
+// remove deletes a key from the mapping at a path, if both exist.
+func (d *Document) remove(key string, path ...string) {
+	if object := d.find(path...); object != nil {
+		object.Content = withoutKey(object.Content, key)
 	}
 }
 

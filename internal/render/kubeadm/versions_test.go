@@ -1,9 +1,12 @@
 package kubeadm
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+
+	"quorate.dev/quorate/internal/config/release"
 )
 
 func TestSetVersions(t *testing.T) {
@@ -39,6 +42,32 @@ func TestOnlyANamedDNSTagMoves(t *testing.T) {
 		doc.MoveDNSTag("v1.14.6")
 		if text, _ := doc.Text(); strings.Contains(string(text), "v1.14.6") != moves {
 			t.Errorf("%s becomes\n%s", dns, text)
+		}
+	}
+}
+
+func TestAnOldDocumentFollowsAnUpgrade(t *testing.T) {
+	doc, err := Parse([]byte(`apiVersion: kubeadm.k8s.io/v1beta2
+kind: ClusterConfiguration
+apiServer: {timeoutForControlPlane: 4m0s, extraArgs: {insecure-port: "0", profiling: "false"}}
+dns: {type: CoreDNS}
+featureGates: {IPv6DualStack: true}
+imageRepository: k8s.gcr.io
+useHyperKubeImage: false
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for minor := 22; minor <= 34; minor++ {
+		version := fmt.Sprintf("v1.%d.1", minor)
+		doc.SetVersions(version, "3.5.37-0")
+		doc.MoveRegistry(release.Registry(version))
+		text, _ := doc.Text()
+		for word, gone := range map[string]int{"v1beta2": 24, "CoreDNS": 24, "HyperKube": 24, "DualStack": 24, "insecure-port": 24,
+			"k8s.gcr.io": 25, "timeoutFor": 32, "profiling": 99} {
+			if strings.Contains(string(text), word) != (minor < gone) {
+				t.Errorf("%s should go with 1.%d:\n%s", word, gone, text)
+			}
 		}
 	}
 }

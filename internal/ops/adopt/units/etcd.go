@@ -1,8 +1,12 @@
 package units
 
 import (
+	"context"
+	"path"
 	"slices"
 
+	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/adopt/ownetcd"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -34,3 +38,21 @@ func (h *Host) dropOtherEtcds() {
 
 // etcdUnits returns the units that could be the host's member.
 func (h Host) etcdUnits() []string { return unitNames(lists.Where(h.Services, isEtcd)) }
+
+// askEtcdVersion runs the etcd binary of an old cluster as its owner. If no seed reports a version, upgrades leave etcd alone.
+func (c *Cluster) askEtcdVersion(ctx context.Context, seeds []host.Host) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	for i, h := range seeds {
+		s, found := c.Hosts[i].Service("etcd")
+		if !found || path.Base(s.Binary) != "etcd" || release.Recent.In(c.Version) {
+			continue
+		}
+		out, err := host.Output(ctx, h, host.Script{What: "query the etcd version", Args: []string{s.Binary},
+			Text: `chroot --userspec="$(stat -L -c %u:%g "$1")" / "$1" --version | sed -n 's/^etcd Version: //p'`})
+		if err == nil && out != "" {
+			c.etcdVersion = out
+			return
+		}
+	}
+}

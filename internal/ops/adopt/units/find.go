@@ -27,6 +27,8 @@ type Cluster struct {
 	NodesErr string            `json:"nodesProblem,omitempty"`
 	Version  string            `json:"version,omitempty"` // of the API server that was queried
 	stored   string            // the source of the nodes, or "" if an API server listed them
+
+	etcdVersion string
 }
 
 // Find inspects the seeds, and then the hosts that they refer to: in the flags of etcd and the API servers, as load balancer backends,
@@ -35,6 +37,7 @@ type Cluster struct {
 func Find(ctx context.Context, seeds []host.Host, caKey []byte, connect func(name, address string) host.Host) Cluster {
 	c := Cluster{Hosts: inspectAll(ctx, seeds), Nodes: map[string]string{}}
 	c.askNodes(ctx, seeds, caKey)
+	c.askEtcdVersion(ctx, seeds)
 	for range 2 { // discovered hosts may refer to further hosts
 		if connect == nil {
 			break

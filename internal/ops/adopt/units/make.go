@@ -96,6 +96,7 @@ func (m *maker) compose() {
 	m.authorities()
 	m.certificates()
 	m.endpoint()
+	s.RecordAdoptedEtcd(m.etcdVersion)
 	for _, of := range []*map[string]string{&s.Adopted.Paths, &s.Adopted.Ports, &s.Adopted.Units, &s.Adopted.Addresses,
 		&s.Adopted.Certificates} {
 		if len(*of) == 0 {

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/remote"
 )
@@ -54,6 +56,13 @@ func ReplaceBinary(ctx context.Context, e remote.Env, r Request, v model.Compone
 	if path.Base(unit.Binary()) != v.String() {
 		return fmt.Errorf("%w: %s starts %s; change it to start %s directly, then apply again",
 			remote.ErrBlocked, e.Goal.Layout.Service(v), unit.Binary(), v)
+	}
+	flags := edit.ReadArguments(unit.Words()) // etcd ignores the environment variables of flags that it has lost
+	if v == model.Kubelet {
+		err = refuseDockershim(e.Have.At(e.ID()).Components[v].Version, desired, flags)
+	}
+	if err := cmp.Or(err, refuseLostFlags(v, desired, e.Goal.Layout.Service(v), flags)); err != nil {
+		return err
 	}
 	edited, err := service.MigrateFlags(unit.Unit, v.String(), desired)
 	if err != nil {

@@ -1,9 +1,11 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/remote"
@@ -56,7 +58,8 @@ func HastenKubelet(ctx context.Context, e remote.Env, r Request) (err error) {
 		is := have.Components[v]
 		return is.Pod && is.Disk.Not("") && !model.Same(is.Disk, r.Want.Components[v].Disk)
 	})
-	if len(changing) > 0 && len(r.Pods) == 0 {
+	kubelet := cmp.Or(have.Components[model.Kubelet].Version, e.Goal.Artifacts.Versions.Kubernetes)
+	if len(changing) > 0 && len(r.Pods) == 0 && release.RecreatedStaticPods.In(kubelet) {
 		_, err = remote.Sh(ctx, e, "watch the old static pods", service.Pods(at).RetryWhenTerminated(), lists.Map(changing, at.Unit)...)
 	}
 	return err

@@ -2,6 +2,7 @@ package editpod
 
 import (
 	"context"
+	"slices"
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/driver/change"
@@ -41,9 +42,9 @@ func editManifests(ctx context.Context, e remote.Env, r change.Request) error {
 	return nil
 }
 
-// restartGated keeps new connections away from an API server that restarts because its etcd member has new keys.
+// restartGated keeps new connections away from an API server that restarts together with its etcd member or its kubelet.
 func restartGated(ctx context.Context, e remote.Env, r change.Request) error {
-	if len(r.Pods) == 0 || r.Set[0] != model.Etcd || !e.Have.At(e.ID()).Components[model.Etcd].HasOlderKeys() {
+	if !slices.Contains(r.Pods, model.APIServer) || r.Set[0] == model.APIServer {
 		return change.RestartWithPods(ctx, e, r)
 	}
 	if err := remote.GatePod(ctx, e); err != nil {

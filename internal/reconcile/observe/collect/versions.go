@@ -38,7 +38,7 @@ func dnsVersion(ctx context.Context, v *observe.APIView, c *kubeapi.Client, g *g
 	if err != nil {
 		return err
 	}
-	is := model.Installed{Digest: g.Artifacts.Versions.CoreDNS, Valid: !dns.Rolling || dns.Image != g.Base.ImageCoreDNS}
+	is := model.Installed{Digest: g.Base.ImageCoreDNS, Valid: !dns.Rolling || dns.Image != g.Base.ImageCoreDNS}
 	if _, unfit := dns.CorefileFor(g.Base.ImageCoreDNS); unfit == nil && dns.Behind(g.Base.ImageCoreDNS) {
 		is.Digest = dns.Image
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -96,10 +97,16 @@ func (s EditAddon) Do(ctx context.Context, e remote.Env) error {
 	if s.Name == addon.AddonKubeProxy {
 		return point("kube-system", "kube-proxy", "kubeconfig.conf", s.names.KubeProxy)
 	}
+	if e.Goal.Upgraded { // first, because the version in kubeadm's configuration marks this step as done
+		if err := addon.MigrateKubeadm(ctx, c, e.Goal.Artifacts.Versions.Kubernetes); err != nil {
+			return err
+		}
+	}
 	err = editKubeadm(ctx, c, func(doc *kubeadm.Document) error {
 		if e.Goal.Upgraded || e.Goal.EtcdChanges {
 			_, tag := service.SplitImage(e.Goal.Base.ImageEtcd)
 			doc.SetVersions(e.Goal.Artifacts.Versions.Kubernetes, tag)
+			doc.MoveRegistry(path.Dir(e.Goal.Base.ImageKubeProxy))
 		}
 		doc.ReplaceSANs(e.Goal.CurrentSAN)
 		doc.AddSANs(e.Goal.File.Spec.SANs()...)

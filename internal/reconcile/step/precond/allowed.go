@@ -49,6 +49,8 @@ func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) 
 		return "quorate does not roll back to an older minor version once all API servers are upgraded"
 	case (v == model.Etcd || v == model.APIServer) && !nextMinor(is, desired):
 		return "a restart can advance only one minor version"
+	case v == model.Etcd && release.UnsoundEtcd(desired):
+		return "before " + release.SoundEtcd + ", a crash can leave its members with different data"
 	case v == model.Etcd && release.EtcdLeaves(is) == "":
 		return "quorate does not know the upgrade path from that minor version to the next"
 	case v == model.Etcd && release.Compare(is, release.EtcdLeaves(is)) < 0:

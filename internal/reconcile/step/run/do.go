@@ -39,6 +39,7 @@ func (s Step) Do(ctx context.Context, e remote.Env) error {
 	if err := s.releaseKubeVIP(ctx, e); err != nil {
 		return err
 	}
+	s.pruneOldVersions(ctx, e)
 	defer s.drainMember(ctx, e)()
 	return driver.Apply(ctx, e, s.request(e.Have.At(s.ID)))
 }

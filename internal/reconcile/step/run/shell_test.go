@@ -12,6 +12,7 @@ func TestShellcheck(t *testing.T) {
 	at := layout.Systemd()
 	shelltest.Check(t,
 		at.Script(refreshScript),
+		at.Script(pruneScript),
 		at.Script(service.Workloads+loadedScript),
 	)
 }
