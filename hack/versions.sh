@@ -14,8 +14,9 @@ patches() {
 }
 all=$(patches kubernetes k8s.io/kubernetes 30 v | grep ' v1\.' && patches etcd go.etcd.io/etcd/server/v3 5 '' &&
 	patches containerd github.com/containerd/containerd/v2 2 '')
-printf '# Written by make versions.\n%s\n' "$all" >newest.txt
-newest() { grep -F "$1 $2." newest.txt | cut -d ' ' -f 2; }
+ended=$(grep -E '^(kubernetes v1\.[12][0-9]|etcd 3\.[34])\.' newest.txt) # hack/oldversions.sh covers these
+printf '# Written by make versions.\n%s\n%s\n' "$ended" "$all" >newest.txt
+newest() { grep -F "$1 $2." <<<"$all" | cut -d ' ' -f 2; }
 
 module() { (cd / && go mod download -json "$1") | jq -er .Dir; }
 

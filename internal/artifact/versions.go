@@ -35,7 +35,7 @@ var (
 )
 
 // Resolve returns the component versions for a Kubernetes version. overrides replaces individual ones, keyed as for Versions.Get; their
-// leading "v" is optional.
+// leading "v" is optional. A minor version that is too new to be known gets the components of the latest known one.
 func Resolve(kubernetes string, overrides map[string]string) (Versions, error) {
 	if !strings.HasPrefix(kubernetes, "v") {
 		kubernetes = "v" + kubernetes
@@ -45,6 +45,9 @@ func Resolve(kubernetes string, overrides map[string]string) (Versions, error) {
 		return Versions{}, fmt.Errorf("kubernetes version %q: expected the form %s", kubernetes, DefaultKubernetes)
 	}
 	set := release.Set(m[1])
+	if release.TooNew(m[1]) {
+		set = release.Set(release.Latest())
+	}
 	if set == nil {
 		return Versions{}, fmt.Errorf("kubernetes version %s: no component versions are known for %s; known versions: %s", kubernetes, m[1],
 			"v"+strings.Join(release.Known(), ", v"))

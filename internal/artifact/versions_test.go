@@ -31,7 +31,7 @@ func TestResolveRefuses(t *testing.T) {
 		overrides  map[string]string
 		want       string
 	}{
-		{"v1.20.1", nil, "known versions: v1.30, v1.31, "},
+		{"v1.13.1", nil, "known versions: v1.14, v1.15, "},
 		{"latest", nil, "expected the form " + DefaultKubernetes},
 		{"v1.36", nil, "expected the form " + DefaultKubernetes},
 		{"v1.36.3", map[string]string{"ectd": "3.6.8"}, `unknown component "ectd"; known components: etcd,`},

@@ -2,11 +2,13 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/ops/apply"
 )
 
@@ -27,6 +29,9 @@ Exits with 0 if it finds nothing, otherwise with 1.`,
 		v, err := artifact.Resolve(cmp.Or(to, s.file.Spec.Kubernetes.Version), s.file.Spec.Artifacts.Versions)
 		if err != nil {
 			return usageError{fmt.Errorf("--to: %w", err)}
+		}
+		if why := feature.UpgradeTo.VersionRefusal(v.Kubernetes); why != "" {
+			return usageError{errors.New(why)}
 		}
 		ob, err := s.engine.Observe(cmd.Context())
 		if err != nil {

@@ -15,6 +15,8 @@ const (
 	Adoption Since = 14 // with snapshots, backups, recovery and the renewal of certificates
 	NewNodes Since = 17 // kubeadm's etcd has learners
 	Upgrades Since = 21
+
+	NFTablesByDefault Since = 30 // for older versions, spec.network.proxyMode defaults to iptables
 )
 
 // The API server.

@@ -18,8 +18,11 @@ type Field struct {
 	Limits []string
 }
 
-// Fields returns the fields of the kubelet's or kube-proxy's configuration file in a version, by their path.
+// Fields returns the fields of the kubelet's or kube-proxy's configuration file in a version, by their path; none before OldestListed.
 func Fields(program, version string) map[string]Field {
+	if !OldestListed.In(version) {
+		return nil
+	}
 	out := map[string]Field{}
 	for _, row := range fieldRows() {
 		switch _, seen := out[row[2]]; {

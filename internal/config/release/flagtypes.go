@@ -2,6 +2,7 @@ package release
 
 import (
 	_ "embed"
+	"maps"
 	"slices"
 	"sync"
 )
@@ -17,8 +18,16 @@ var (
 )
 
 // FlagTypes maps the flags that a component has had up to a version to their types: pflag's names in lower case, such as int32 or
-// stringslice, or "other". An empty version selects the flags of all versions. Flags of some libraries are missing.
+// stringslice, or "other". An empty version selects the flags of all versions. Flags of some libraries are missing. A version of
+// Kubernetes before OldestListed gets the flags of that minor version, except those that are known to be newer than it.
 func FlagTypes(program, version string) map[string]string {
+	if program != "etcd" && !OldestListed.In(version) {
+		types := FlagTypes(program, OldestListed.String())
+		maps.DeleteFunc(types, func(flag, _ string) bool {
+			return Compare(Series(version), after(oldChanges, "added", program+"/"+flag)) < 0
+		})
+		return types
+	}
 	types := map[string]string{}
 	for _, row := range flagRows() {
 		if row[0] == program && (version == "" || Compare(row[3], Series(version)) <= 0) {
@@ -28,10 +37,10 @@ func FlagTypes(program, version string) map[string]string {
 	return types
 }
 
-// Gates are the feature gates that any known minor version of Kubernetes has.
+// Gates are the feature gates that any listed minor version of Kubernetes has.
 func Gates() []string { return named("gate") }
 
-// AdmissionPlugins returns the admission plugins of all known minor versions.
+// AdmissionPlugins returns the admission plugins of all listed minor versions.
 func AdmissionPlugins() []string { return named(AdmissionPlugin) }
 
 // DefaultedFields are the Go names of the fields of KubeletConfiguration in which the kubelet replaces 0 with a default.
@@ -63,8 +72,11 @@ const (
 	EtcdGate        = "etcd-gate"
 )
 
-// Dropped reports whether an earlier minor version has a name, and this one does not. It is false for a minor that is not known.
+// Dropped reports whether an earlier minor version has a name, and this one does not. It is false if that is not known.
 func Dropped(kind, name, version string) bool {
+	if reached(version, after(oldChanges, kind, name)) {
+		return true
+	}
 	i := slices.IndexFunc(nameRows(), func(row []string) bool { return row[0] == kind && row[1] == name })
 	return i >= 0 && Compare(Series(version), nameRows()[i][3]) > 0 && namedIn(kind, version) != nil
 }

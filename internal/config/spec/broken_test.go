@@ -56,7 +56,7 @@ func TestSingleMistakes(t *testing.T) {
 		{"  controlPlaneEndpoint: api.prod.internal:8443\n", "", "or loadBalancer: {kind: none} for a single control plane"},
 		{"  hosts", "  loadBalancer: {kind: none}\n  hosts", "nothing would route from the endpoint api.prod.internal:8443"},
 		{"v1.36.3", "v1.36.3-rc.1", "v1.36.3-rc.1 is not a full version"},
-		{"v1.36.3", "v1.99.0", "expected a version from 1.30 to 1.3"},
+		{"v1.36.3", "v1.99.0", "expected a version from 1.33 to 1.3"},
 		{"  hosts", "  network: {cni: none}\n  hosts", ""},
 		{"  hosts", "  network: {cni: ./flannel.yml}\n  hosts", ""},
 		{"  hosts", "  network: {podCIDR: 10.244.0.0/24}\n  hosts", ""},

@@ -13,6 +13,7 @@ import (
 	scheduler "k8s.io/kube-scheduler/config/v1"
 	kubelet "k8s.io/kubelet/config/v1beta1"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -38,6 +39,9 @@ func validateFlags(r *report, components map[string]Component) {
 func validateArgs(r *report, at, component string, args map[string]Values) {
 	for _, flag := range sorted(args) {
 		here, values := child(at, flag), args[flag]
+		if len(values) == 0 && r.origins.Adopted() && r.lost(component, flag) {
+			continue // the running version may still have it
+		}
 		if len(values) == 0 && validateFlag(r, here, component, flag, "") { // in an adopted cluster, this removes the flag
 			r.badIfNew(here, "a value, or a list of values", "it has no value")
 		}
@@ -70,7 +74,7 @@ func validateFlag(r *report, path, component, flag, value string) bool {
 	case strings.ContainsFunc(value, unicode.IsControl):
 		// A line break would start a new setting in the unit file.
 		r.bad(path, "text on one line", "%U in its value", firstControl(value))
-	case len(r.flags[component]) > 0 && !slices.Contains(r.flags[component], flag):
+	case len(r.flags[component]) > 0 && !slices.Contains(r.flags[component], flag), r.lost(component, flag):
 		r.bad(path, "one of its flags: "+component+" --help", "%s has no flag %s in this version%s", component, shown(flag),
 			didYouMean(flag, r.flags[component]))
 	default:
@@ -78,6 +82,10 @@ func validateFlag(r *report, path, component, flag, value string) bool {
 		return true
 	}
 	return false
+}
+
+func (r *report) lost(component, flag string) bool {
+	return release.Lost(component, r.versionOf(component), flag)
 }
 
 func firstControl(s string) rune {
@@ -122,7 +130,9 @@ func validateConfiguration(r *report, key string, given map[string]any, into any
 			r.bad("spec."+key+"."+must[0], must[1], "does not match the type of this configuration")
 		}
 	}
-	validateFields(r, "spec."+key+".", rulesOf(key, r.fields[key]), given)
+	if release.Listed(r.kubernetes) {
+		validateFields(r, "spec."+key+".", rulesOf(key, r.fields[key]), given)
+	}
 	validateEntries(r, "spec."+key+".featureGates", r.gateState, given["featureGates"])
 	warnTooNew(r, key, given)
 	warnInsecureFields(r, key, given)

@@ -4,16 +4,20 @@ import (
 	"fmt"
 	"net"
 
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/release"
 )
+
+func creatable() string {
+	return fmt.Sprintf("a version from 1.%d to %s", release.OldestCreatable, release.Latest())
+}
 
 // validateCreated applies the rules for all clusters that quorate creates.
 func validateCreated(r *report, c *Cluster) {
 	validateComplete(r, c)
 	s := c.Spec
-	if v := s.Kubernetes.Version; release.Set(v) != nil && release.Minor(v) < release.OldestCreatable {
-		r.bad("spec.kubernetes.version", fmt.Sprintf("1.%d or newer", release.OldestCreatable),
-			"quorate can adopt and upgrade %s clusters, but not create them", v)
+	if v := s.Kubernetes.Version; feature.Create.VersionRefusal(v) != "" && feature.Manage.VersionRefusal(v) == "" {
+		r.bad("spec.kubernetes.version", creatable(), "%s", feature.Create.VersionRefusal(v))
 	}
 	if s.PKI.CAKeyFile != "" {
 		r.bad("spec.pki.caKeyFile", "no value: the key is stored on the control plane nodes", "this only applies to adopted clusters")

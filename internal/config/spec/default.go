@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"quorate.dev/quorate/internal/config/release"
 )
 
 // Default returns a copy of c with defaults for absent keys and a leading v on the version. It expands ~ to the home directory and
@@ -19,6 +21,9 @@ func Default(c *Cluster, dir string) *Cluster {
 	}
 	out.Spec.Hosts = slices.Clone(c.Spec.Hosts)
 	out.Spec.canonicalAddresses()
+	if out.Spec.Adopted != nil && !release.NFTablesByDefault.In(out.Spec.Kubernetes.Version) {
+		out.Spec.Network.ProxyMode = cmp.Or(out.Spec.Network.ProxyMode, "iptables")
+	}
 	fillDefaults(reflect.ValueOf(&out).Elem())
 	if v := "v" + out.Spec.Kubernetes.Version; fullVersion.MatchString(v) {
 		out.Spec.Kubernetes.Version = v

@@ -56,10 +56,8 @@ var flagRules = map[string]rule{
 		return duration(value)
 	},
 
-	"kube-apiserver authorization-mode":        each(among("mode", "AlwaysAllow", "AlwaysDeny", "ABAC", "Webhook", "RBAC", "Node")),
-	"kube-apiserver enable-admission-plugins":  each(admissionPlugin),
-	"kube-apiserver disable-admission-plugins": each(admissionPlugin),
-	"kube-apiserver audit-log-mode":            auditMode, "kube-apiserver audit-webhook-mode": auditMode,
+	"kube-apiserver authorization-mode": each(among("mode", "AlwaysAllow", "AlwaysDeny", "ABAC", "Webhook", "RBAC", "Node")),
+	"kube-apiserver audit-log-mode":     auditMode, "kube-apiserver audit-webhook-mode": auditMode,
 
 	"kube-apiserver audit-log-format": among("log format", "json", "legacy"),
 	"kube-apiserver audit-log-maxage": notNegative, "kube-apiserver audit-log-maxbackup": notNegative,
@@ -79,8 +77,15 @@ var flagRules = map[string]rule{
 // maxElection is etcd's limit for its election timeout, in milliseconds.
 const maxElection = 50000
 
-func admissionPlugin(name string) Issue {
-	return among("admission plugin", release.AdmissionPlugins()...)(name)
+func (r *report) admissionPlugin(name string) Issue {
+	switch {
+	case release.Listed(r.kubernetes):
+		return among("admission plugin", release.AdmissionPlugins()...)(name)
+	case release.Dropped(release.AdmissionPlugin, name, r.kubernetes):
+		return Issue{Problem: "Kubernetes " + release.Series(r.kubernetes) + " no longer has the admission plugin " + name,
+			Next: "remove it"}
+	}
+	return Issue{}
 }
 
 func cipherSuites() []string {
@@ -111,7 +116,11 @@ func validateValue(r *report, path, component, flag, value string) {
 	}
 	by := flagRules[component+" "+flag]
 	switch {
+	case component == "etcd" && flag == "logger" && r.flagTypes["etcd"]["logger"] == "": // etcd 3.4 also has capnslog
+		return
 	case by != nil:
+	case component == "kube-apiserver" && (flag == "enable-admission-plugins" || flag == "disable-admission-plugins"):
+		by = each(r.admissionPlugin)
 	case component == "etcd" && flag == "feature-gates":
 		by = entries("=", r.etcdGate)
 	case component == "kube-controller-manager" && flag == "controllers":
@@ -148,6 +157,9 @@ func withoutUnit(component, flag, value string) string {
 // featureGate checks one feature gate of Kubernetes. The control plane's flags may prefix it with a component's name.
 func (r *report) featureGate(name, value string) Issue {
 	name = strings.TrimSpace(strings.TrimPrefix(strings.TrimPrefix(name, "kube:"), ":"))
+	if !release.Listed(r.kubernetes) {
+		return r.gateState(name, value)
+	}
 	return cmp.Or(r.gateState(name, value), gateName(name))
 }
 

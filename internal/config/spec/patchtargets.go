@@ -38,7 +38,7 @@ func (p Patch) validate(r *report, top *yaml.Node, patched any) {
 		var given map[string]any
 		if top.Decode(&given) == nil {
 			// A patch is read without the cluster's version, so only the oldest version's limits apply.
-			validateFields(r, "", rulesOf("kubeletConfiguration", release.Fields("kubelet", release.Known()[0])), given)
+			validateFields(r, "", rulesOf("kubeletConfiguration", release.Fields("kubelet", release.OldestListed.String())), given)
 			validateKubeletMaps(r, "", given)
 			for _, path := range sorted(ownedFields["kubeletConfiguration"]) {
 				if _, set := at(given, strings.Split(path, ".")); set {

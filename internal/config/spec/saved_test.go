@@ -100,7 +100,7 @@ func TestNamesTheCause(t *testing.T) {
 		{"v1.36.3", `"1.36"`, "1.36 is not a full version; write v1.36."},
 		{"v1.36.3", "v1.35", "v1.35 is not a full version; write v1.35."},
 		{"v1.36.3", "v1.36.2+k0s.0", "v1.36.2+k0s.0 is not a full version; write v1.36.2"},
-		{"v1.36.3", "1.20", "1.20 is not a version that quorate supports; expected a version from 1.3"},
+		{"v1.36.3", "1.10", "1.10 is not a version that quorate supports; expected a version from 1.14"},
 		{"v1.36.3", "latest", "latest is not a version; write " + release.Default},
 		{"10.7.0.1", "10.7.0.1/24", "cluster.yaml:14:7: spec.hosts[0].address: 10.7.0.1/24 is not an IP address; write 10.7.0.1"},
 		{"10.7.0.1", "root@10.7.0.1:22", "write 10.7.0.1"},

@@ -1,9 +1,11 @@
 package spec
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/lists"
@@ -66,11 +68,14 @@ func validateVersion(r *report, path, version string) {
 		r.bad(path, "a version such as "+release.Default, "missing")
 	case m == nil:
 		write("is not a version", release.Default)
-	case !slices.Contains(known, m[1]):
+	case r.origins.Adopted() && feature.Manage.VersionRefusal(m[1]) != "":
+		r.note(Issue{Path: path, Problem: feature.Manage.VersionRefusal(m[1]), Next: "back up etcd with etcdctl snapshot save, " +
+			"upgrade to " + known[0] + " with the tool that installed the cluster, then run quorate adopt"})
+	case !slices.Contains(known, m[1]) && !release.TooNew(m[1]):
 		r.bad(path, "a version from "+known[0]+" to "+known[len(known)-1], "%s is not a version that quorate supports", version)
 	case fullVersion.MatchString(version):
 	case m[2] == "":
-		write("is not a full version", release.Newest("kubernetes", m[1]))
+		write("is not a full version", cmp.Or(release.Newest("kubernetes", m[1]), "v"+m[1]+".0"))
 	default:
 		write("is not a full version", "v"+m[1]+m[2])
 	}

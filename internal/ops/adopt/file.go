@@ -58,7 +58,8 @@ func (m *maker) compose() error {
 	m.file = spec.Cluster{APIVersion: spec.APIVersion, Kind: spec.Kind, Metadata: spec.Metadata{Name: m.name()}}
 	s := &m.file.Spec
 	version := service.ImageVersion(m.first.Seen.container("kube-apiserver").Image) // without a vendor's suffix
-	s.Kubernetes = spec.Kubernetes{Version: cmp.Or(version, m.cc.KubernetesVersion), Flavour: spec.FlavourKubeadm}
+	version = cmp.Or(version, service.ImageVersion(":"+m.cc.KubernetesVersion), m.cc.KubernetesVersion)
+	s.Kubernetes = spec.Kubernetes{Version: version, Flavour: spec.FlavourKubeadm}
 	s.Encryption.Provider, s.Addons.OwnDNS, s.SSH = spec.EncryptionNone, true, m.Options.SSH
 	m.adopted()
 	recordImages(s.Adopted, m.cc, s.Kubernetes.Version)
@@ -148,7 +149,10 @@ func (m *maker) network() {
 		m.note("", "kube-proxy's configuration cannot be read: %v", "the file has kubeadm's default mode, which has no effect on this "+
 			"cluster", err)
 	}
-	n.ProxyMode = cmp.Or(proxy.Mode, "iptables")
+	if n.ProxyMode = cmp.Or(proxy.Mode, "iptables"); n.ProxyMode == "userspace" {
+		n.ProxyMode = "iptables"
+		m.note("", "kube-proxy runs in userspace mode", "the file has the mode iptables, which has no effect on this cluster")
+	}
 }
 
 // keys takes the key algorithm from the API server's certificate.
@@ -174,14 +178,14 @@ func (m *maker) versions() {
 	if err != nil {
 		return // reported when the file is validated
 	}
-	etcd, _, _ := strings.Cut(imageTag(m.first.Seen, "etcd"), "-")
+	etcd := service.ImageVersion(":" + imageTag(m.first.Seen, "etcd"))
 	switch s := &m.file.Spec; {
 	case s.Adopted.EtcdUnit:
 		s.RecordAdoptedEtcd(slices.MaxFunc(append(lists.Map(m.Members, func(x Member) string { return x.Version }), ""), release.Compare))
 	case m.cc.Etcd.External != nil:
 	case !release.Recent.In(s.Kubernetes.Version):
-		s.RecordAdoptedEtcd(strings.TrimPrefix(etcd, "v"))
-	case etcd != "" && etcd != v.Etcd:
+		s.RecordAdoptedEtcd(etcd)
+	case etcd != "" && (etcd != v.Etcd || release.TooNew(v.Kubernetes)): // a later quorate may have another default
 		m.file.Spec.Artifacts.Versions = map[string]string{"etcd": etcd}
 	}
 }

@@ -12,9 +12,14 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// unable refuses the removal of an etcd member if a voter could not save the snapshot that precedes it, which would otherwise fail late
-// in the run. Only hosts with hand-written units can lack etcd's tools.
+// unable returns the reasons why a plan cannot be carried out that its steps' preconditions cannot see.
 func (e *Engine) unable(ctx context.Context, ob *observe.Observation, p plan.Plan) []plan.Refused {
+	return append(unsupportedJoins(ob, p), e.cannotSave(ctx, ob, p)...)
+}
+
+// cannotSave refuses the removal of an etcd member if a voter could not save the snapshot that precedes it, which would otherwise fail late
+// in the run. Only hosts with hand-written units can lack etcd's tools.
+func (e *Engine) cannotSave(ctx context.Context, ob *observe.Observation, p plan.Plan) []plan.Refused {
 	var leaves *plan.About
 	for _, st := range p.Stages {
 		for _, s := range st.Steps {

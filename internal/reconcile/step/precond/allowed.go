@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/lists"
@@ -47,6 +48,8 @@ func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) 
 		return "quorate does not roll back to an older minor version, which may be unable to read what this one has stored"
 	case back:
 		return "quorate does not roll back to an older minor version once all API servers are upgraded"
+	case v == model.APIServer && refusedUpgrade(is, desired) != "":
+		return refusedUpgrade(is, desired)
 	case (v == model.Etcd || v == model.APIServer) && !nextMinor(is, desired):
 		return "a restart can advance only one minor version"
 	case v == model.Etcd && release.UnsoundEtcd(desired):
@@ -57,6 +60,10 @@ func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) 
 		return "the next minor version requires " + release.EtcdLeaves(is) + " or newer first"
 	}
 	return ""
+}
+
+func refusedUpgrade(from, to string) string {
+	return cmp.Or(feature.UpgradeFrom.VersionRefusal(from), feature.UpgradeTo.VersionRefusal(to))
 }
 
 // RollsBack reports whether a component is to move to an older minor version.

@@ -1,0 +1,40 @@
+package engine
+
+import (
+	"cmp"
+	"errors"
+
+	"quorate.dev/quorate/internal/config/feature"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/plan"
+)
+
+// unsupportedJoins refuses the nodes and etcd members that a plan would add to a cluster whose version does not allow it. Hosts that
+// already belong to the cluster, and those that a restore sets up, are not refused.
+func unsupportedJoins(ob *observe.Observation, p plan.Plan) (out []plan.Refused) {
+	noNode, noMember := feature.AddNode.VersionRefusal(ob.Goal.Artifacts.Versions.Kubernetes), ""
+	for _, id := range p.Have.Critical() {
+		noMember = cmp.Or(noMember, feature.AddMember.VersionRefusal(ob.Etcd.Status[id].Version))
+	}
+	survivor, _ := p.Have.Restoring()
+	restored := cmp.Or(p.Want.Recovery.NewHosts, p.Have.Hosts[survivor].Etcd.Recovery.Chosen.NewHosts)
+	for _, id := range p.Want.IDs() {
+		have, roles := p.Have.Hosts[id], p.Want.Hosts[id].Roles
+		blank := !have.Origin.Found() && have.Marked.Is(false) && !have.Runs(model.APIServer)
+		promoted := roles.Has(model.ControlPlane) && have.Keys.Is(model.PublicKeys) && have.Components[model.APIServer].Disk.Is("")
+		why := ""
+		switch {
+		case !blank && !promoted, restored.Has(id):
+		case noNode != "" && (roles.Node() || roles.Has(model.ControlPlane)):
+			why = noNode
+		case roles.Has(model.EtcdHost):
+			why = noMember
+		}
+		if why != "" {
+			about := plan.About{Kind: "unsupported", Host: id, Title: "add it to the cluster"}
+			out = append(out, plan.Refused{Step: about, Err: plan.OperatorError{Err: errors.New(why)}})
+		}
+	}
+	return out
+}
