@@ -7,7 +7,7 @@ frame "read-only"; timeout 3 find -H $AT_ETCD_DATA $AT_KUBELET $AT_KUBELET_DATA/
 frame "blocked"
 for a in $(timeout 3 ss -Hltnp 2>/dev/null | awk '/\("containerd",/ && $4 ~ /^(127\.0\.0\.1|\[::1\]):/ { print $4 }'); do
 	case $(curl -qgs --noproxy '*' -m 2 -o /dev/null -w '%{time_connect}' "http://$a/"; echo " $?") in
-	*" 7" | "0.000000 28") echo "$a" ;;
+	*" 7" | "0.000000 28" | "0.000 28") echo "$a" ;;
 	esac
 done
 frame "masquerade"

@@ -70,6 +70,7 @@ func TestFindings(t *testing.T) {
 		{"space", "/var/lib/etcd 4096 2200000 9000000 90 100", "space", finding.Warning, "8593 MiB free and needs 9216 MiB"},
 		{"space", "/var/lib/kubelet 4096 50 100 4 100", "inodes", finding.Warning, "4% of its inodes"},
 		{"fsync", "25000000", "fsync", finding.Warning, "25ms"},
+		{"systemd", "systemd 219", "systemd", finding.Error, "a new host needs 236"},
 		{"systemd", "systemd 239 (239-82.el8)", "systemd", finding.Warning, "systemd 239"},
 		{"kernel", "5.10.0-30-amd64", "kernel", finding.Error, "Linux 5.10.0; kube-proxy needs 5.13"},
 		{"nft", "nftables v0.9.8 (E.D.S.)", "nft", finding.Error, "nft 0.9.8; kube-proxy needs 1.0.1"},

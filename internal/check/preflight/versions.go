@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/finding"
 )
 
@@ -19,7 +20,12 @@ var (
 
 // versions checks the versions of a host's systemd, kernel and nft.
 func versions(t Target, h Host) (out finding.List) {
-	if before(h.systemd, triedSystemd) {
+	if before(h.systemd, []int{host.MinSystemd}) {
+		if t.New {
+			out.Addf(finding.Error, "systemd", "use a newer release of the distribution",
+				"systemd %s; a new host needs %d or later", h.systemd, host.MinSystemd)
+		}
+	} else if before(h.systemd, triedSystemd) {
 		out.Addf(finding.Warning, "systemd", "use a newer release of the distribution",
 			"systemd %s; quorate is untested with versions before 247", h.systemd)
 	}

@@ -36,7 +36,8 @@ type DiskData struct {
 // mostly zeros or text.
 func SurveyDisk(ctx context.Context, h host.Host, at layout.Layout) (DiskData, error) {
 	wrap := func(err error) error { return host.Errorf(h.Name(), "inspect etcd's data: %w", err) }
-	said, err := host.Output(ctx, h, host.Script{What: "survey etcd's data", Text: service.Script(at, service.Where(at)+surveyScript)})
+	said, err := host.Output(ctx, h, host.Script{What: "survey etcd's data",
+		Text: service.Script(at, service.Where(at)+service.RetryWithOpenSSL+surveyScript)})
 	if err != nil {
 		return DiskData{}, wrap(err)
 	}

@@ -11,7 +11,8 @@ for f in $d/wal/*.wal; do :; done
 state=$(service_state "$UNIT_ETCD")
 metrics() {
 	curl --noproxy '*' -sf -m 5 "http://$IP_ETCD:$PORT_ETCD_METRICS/metrics" || # an adopted unit may have no such port
-		curl --noproxy '*' -skf -m 5 --cert "$AT_ETCD_CLIENT_CERT" --key "$AT_ETCD_CLIENT_KEY" "https://$at_etcd:$PORT_ETCD_CLIENT/metrics"
+		curl --noproxy '*' -skf -m 5 --cert "$AT_ETCD_CLIENT_CERT" --key "$AT_ETCD_CLIENT_KEY" "https://$at_etcd:$PORT_ETCD_CLIENT/metrics" ||
+		retry_with_openssl $? 5 "https://$at_etcd:$PORT_ETCD_CLIENT/metrics" "$AT_ETCD_CLIENT_CERT" "$AT_ETCD_CLIENT_KEY"
 }
 # A manifest does not prove that the pod is running: the kubelet may be down.
 [ "$state" != "static pod" ] || metrics >/dev/null || state=inactive

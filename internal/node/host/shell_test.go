@@ -10,6 +10,6 @@ func TestShellcheck(t *testing.T) {
 	shelltest.Check(t,
 		NewFrames().Shell()+writeCalls([]File{{Path: "/etc/example"}}, ""),
 		Safe+uploadScript,
-		Safe+unitScript,
+		Safe+OldHost+unitScript,
 	)
 }

@@ -38,7 +38,7 @@ func (h *sshHost) runUnit(ctx context.Context, c Cmd) (Result, error) {
 		input, given = io.MultiReader(input, c.Stdin), "yes"
 	}
 	text := "set -- " + quoteAll([]string{unit, h.cfg.test.root + ownPaths.Run, strconv.Itoa(limit), strconv.Itoa(len(command)), given}) +
-		"\n" + Safe + unitScript
+		"\n" + Safe + OldHost + unitScript
 	live := newLiveOutput()
 	// After the deadline, this session is left to end by itself, because the unit that it waits for is stopped below.
 	reply, err := h.script(ctx, what, text, input, live)

@@ -28,11 +28,37 @@ echo "\${EXIT_CODE:--} \${EXIT_STATUS:--} \${SERVICE_RESULT:--}" >$dir/result.ne
 mv $dir/result.new $dir/result
 EOF
 if [ "$5" = yes ]; then cat >"$dir/in" || exit 1; else ln -s /dev/null "$dir/in" || exit 1; fi
-set -- --quiet --collect --wait --unit="$unit" \
-	--description="quorate: $unit" \
-	--property=TimeoutStopSec=10s \
-	--property="ExecStopPost=/bin/sh $dir/post"
-[ "$limit" = 0 ] || set -- "$@" --property=RuntimeMaxSec="$limit"
+set -- --quiet --unit="$unit" --description="quorate: $unit"
+if old_host; then
+	# Its systemd can neither limit the time of a transient unit, report its result, nor wait for it.
+	cat >"$dir/supervise" <<-EOF || exit 1
+		trap : TERM
+		end=\$((\$(date +%s) + $limit))
+		timeout -k 10 $limit /bin/sh $dir/cmd $dir
+		EXIT_STATUS=\$? EXIT_CODE=exited
+		trap '' TERM
+		case \$EXIT_STATUS in 124 | 137) [ $limit = 0 ] || [ \$(date +%s) -lt \$end ] || SERVICE_RESULT=timeout ;; esac
+		. $dir/post
+	EOF
+	run_unit() {
+		systemctl reset-failed "$unit.service" 2>/dev/null
+		systemd-run "$@" /bin/sh "$dir/supervise" || return
+		polls=0
+		until [ -e "$dir/result" ]; do
+			sleep 0.1
+			[ $((polls += 1)) -ge 10 ] && polls=0 && state=$(systemctl show -p ActiveState,Job "$unit.service") || continue
+			case $state in
+			*Job=[1-9]*) ;;
+			*=inactive* | *=failed*) [ -e "$dir/result" ] || echo "killed KILL signal" >"$dir/result" || return ;;
+			esac
+		done
+	}
+else
+	[ "$limit" = 0 ] || set -- "$@" --property=RuntimeMaxSec="$limit"
+	run_unit() {
+		exec systemd-run "$@" --collect --wait -p TimeoutStopSec=10s -p "ExecStopPost=/bin/sh $dir/post" /bin/sh "$dir/cmd" "$dir"
+	}
+fi
 : >"$dir/out"
 : >"$dir/err"
 n=0
@@ -46,7 +72,7 @@ while :; do
 		;;
 	esac
 	# Unit names are unique, so only one of two concurrent runs can start.
-	systemd-run "$@" /bin/sh "$dir/cmd" "$dir" 2>"$dir/start" &
+	run_unit "$@" 2>"$dir/start" &
 	pid=$!
 	while kill -0 $pid 2>/dev/null && [ ! -e "$dir/began" ] && [ ! -e "$dir/result" ]; do sleep 0.02; done
 	[ ! -e "$dir/began" ] || echo started

@@ -10,3 +10,4 @@ for i in 8 3 3 3 3; do
 	p=$(own_containers "$4" $1 2>/dev/null)
 	[ -z "$p" ] || $1 stop -t 1 $p
 done
+exit 0 # a failed unit would stay loaded

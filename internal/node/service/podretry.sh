@@ -10,3 +10,4 @@ done
 ! own_pids "$2" >/dev/null || exit 0
 trap "" HUP INT TERM
 cd "$AT_MANIFESTS" && mv "$2.yaml" ".$2.yaml.quorate" && mv ".$2.yaml.quorate" "$2.yaml"
+exit 0 # a failed unit would stay loaded

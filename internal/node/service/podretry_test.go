@@ -36,7 +36,7 @@ func TestRetryWhenTerminated(t *testing.T) {
 				"pids": "7\n", "proc/7/cgroup": "", "moves": "", "manifests/etcd.yaml": "kind: Pod\n",
 				"bin/pidof":       "#!/bin/sh\ncat pids",
 				"bin/sleep":       "#!/bin/sh\n[ ! -d \"$CGROUP\" ] || { " + c.meanwhile + "; }",
-				"bin/systemd-run": "#!/bin/sh\nshift 3; \"$@\"",
+				"bin/systemd-run": "#!/bin/sh\nshift; \"$@\"",
 				"bin/mv":          "#!/bin/sh\necho \"$@\" >>../moves; exec /bin/mv \"$@\"",
 			} {
 				testenv.CreateFile(t, root+"/"+file, text, 0o700)

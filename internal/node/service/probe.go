@@ -112,7 +112,7 @@ func young(since time.Duration, restarts int) bool {
 }
 
 // ProbeScript returns the part of the probe that inspects services. It needs host.Frames.Shell, the layout's variables and those from
-// ProbeVars. more is shell code that may call request_named; see ask.sh.
+// ProbeVars. more is shell code that may call request_named; see ask.sh. $is_old must be set on a host of CentOS 7's age.
 //
 // Code that follows it may use the shell functions `is_up NAME`, `is_active NAME` (up and ready), `recent_log NAME`, `response NAME.N`
 // (see Watch.Requests) and `unit_file UNIT`, and $cmdlines, the list of the services' command line files in /proc.
@@ -130,7 +130,7 @@ func ProbeScript(watched []Watch, more string) string {
 		}
 	}
 	return "SERVICES='" + strings.Join(names, " ") + "'\n" + Workloads + dockershim + systemdProbe + staticPodProbe + adoptedProbe +
-		readStamps + requestFunctions + requests.String() + more + "\nsend_requests\n" + stamps.String()
+		readStamps + RetryWithOpenSSL + requestFunctions + requests.String() + more + "\nsend_requests\n" + stamps.String()
 }
 
 // ProbeVars returns the probe's variables that depend on a host's desired services: which are static pods, which are adopted, and which

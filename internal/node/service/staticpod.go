@@ -106,7 +106,7 @@ func (k StaticPods) unblockKubelet(name string) string {
 		return ""
 	}
 	return fmt.Sprintf(`p=$(own_pids %[1]s | head -n 1)
-[ -z "$p" ] || systemd-run -q --no-block --collect sh -c '%[2]s' sh '%[3]s' "$p" %[1]s %[4]s
+[ -z "$p" ] || systemd-run -q sh -c '%[2]s' sh '%[3]s' "$p" %[1]s %[4]s
 `, k.Etcd, k.workloads()+freeKubelet, k.Crictl, k.API)
 }
 

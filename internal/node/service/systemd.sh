@@ -17,7 +17,9 @@ UNITS=; for n in $SERVICES; do ! known "$n.service" || UNITS="$UNITS $n.service"
 frame "dockershim"; echo "$dockershim"
 [ -z "$dockershim" ] || [ $UNIT_CONTAINERD = docker ] || UNITS="$UNITS docker.service"
 show_units() {
-	systemctl show -p Id,LoadState,ActiveState,SubState,UnitFileState,MainPID,NRestarts,Result,ActiveEnterTimestampMonotonic $UNITS 2>"$1"
+	properties=Id,LoadState,ActiveState,SubState,UnitFileState,MainPID,Result,ActiveEnterTimestampMonotonic
+	[ -n "${is_old:-}" ] || properties=$properties,NRestarts # CentOS 7's systemctl fails on an unknown property
+	systemctl show -p $properties $UNITS 2>"$1"
 }
 frame "unasked"; S=; [ -z "$UNITS" ] || S=$(show_units /dev/null) || { sleep 1; S=$(show_units /dev/null); } || { show_units /dev/stdout; S=; echo "it failed"; }
 frame "uptime"; read -r l </proc/uptime; echo "$l"

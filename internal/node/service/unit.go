@@ -59,6 +59,10 @@ func Lenient(check []string, failed error) []string {
 	if !is || !slices.Contains(check, strict) || !strings.Contains(exit.Stderr, "option '"+strict) {
 		return nil
 	}
+	return withoutStrict(check)
+}
+
+func withoutStrict(check []string) []string {
 	return slices.DeleteFunc(slices.Clone(check), func(arg string) bool { return arg == strict })
 }
 

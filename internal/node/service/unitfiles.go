@@ -34,13 +34,13 @@ func ReadWritten(output string, file func(path string) (string, bool)) (w Writte
 			w.Active = value
 		case "UnitFileState":
 			w.Enabled = value
-		case "FragmentPath", "DropInPaths", "EnvironmentFiles":
+		case "FragmentPath", "DropInPaths", "EnvironmentFiles", "EnvironmentFile": // older versions of systemd print the singular
 			for _, p := range strings.Fields(value) {
 				text, exists := file(p)
 				if !path.IsAbs(p) || !exists {
 					continue
 				}
-				if f := (edit.File{Path: p, Text: text}); key == "EnvironmentFiles" {
+				if f := (edit.File{Path: p, Text: text}); strings.HasPrefix(key, "EnvironmentFile") {
 					w.Env = append(w.Env, f)
 				} else {
 					w.Files = append(w.Files, f)

@@ -3,7 +3,7 @@ unit_files() {
 	files=
 	for u; do
 		frame "unit $u"; S=$(systemctl show -p FragmentPath -p DropInPaths -p EnvironmentFiles -p ActiveState -p UnitFileState "$u"); echo "$S"
-		for f in $(echo "$S" | sed -nE 's/^(FragmentPath|DropInPaths|EnvironmentFiles)=//p' | tr ' ' '\n' | grep '^/'); do
+		for f in $(echo "$S" | sed -nE 's/^(FragmentPath|DropInPaths|EnvironmentFiles?)=//p' | tr ' ' '\n' | grep '^/'); do
 			case " $files " in *" $f "*) continue ;; esac
 			files="$files $f"
 		done

@@ -4,6 +4,6 @@ for name; do
 		pod=pod${logs##*_}
 		[ -d "$logs/$name" ] || continue
 		cgroup=$(find /sys/fs/cgroup -maxdepth 6 -type d \( -name "$pod" -o -name "*-$pod.slice" \) 2>/dev/null | head -n 1)
-		[ -z "$cgroup" ] || systemd-run -q --no-block --collect sh -c "$RETRY" sh "$cgroup" "$name"
+		[ -z "$cgroup" ] || systemd-run -q sh -c "$RETRY" sh "$cgroup" "$name"
 	done
 done

@@ -6,7 +6,7 @@ case $own in *" $at_api:$PORT_API_SERVER "*)
 esac
 while read -r s q b a rest; do
 	case $a in
-	127.* | 0.0.0.0:* | '*:'* | '[::'*) ;;
+	127.* | 0.0.0.0:* | '*:'* | '[::'* | ::*) ;;
 	*:$PORT_API_SERVER) at_api=${a%:*} ;;
 	*:$PORT_ETCD_CLIENT) at_etcd=${a%:*} ;;
 	esac

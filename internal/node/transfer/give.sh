@@ -2,6 +2,7 @@
 # $1: ADDRESS:PORT; $2: the heartbeat timeout in seconds; the rest: the files.
 at=$1 silence=$2
 shift 2
+command -v systemd-socket-activate >/dev/null || { echo "it has no systemd-socket-activate" >&2; exit 1; }
 export FILES="$*"
 # Handles one connection. GET /SECRET/N returns the Nth file, counting from 0.
 handler='read -r _ p _

@@ -28,7 +28,7 @@ frame "failing"; echo "$F"
 U=$(echo "$F" | cut -d' ' -f2); unit_files $U
 frame "first"; sed -nE 's/^(0::|[0-9]+:name=systemd:)//p' /proc/1/cgroup | head -n 1
 for f in "$AT_CNI_CONF"/*; do [ -f "$f" ] && { frame "cni $f"; cat "$f"; }; done
-frame "kubelet-access"; systemctl show -p IPAddressDeny -p IPAddressAllow $UNIT_KUBELET.service 2>/dev/null
+frame "kubelet-access"; systemctl show $UNIT_KUBELET.service 2>/dev/null | grep -E '^IPAddress(Allow|Deny)='
 frame "sockets"; ss -Htlnp 2>/dev/null
 # Each active timer, followed by kubeadm and the etcd tools if it runs them directly or from a script.
 frame "timers"

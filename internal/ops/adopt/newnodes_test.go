@@ -77,7 +77,7 @@ func TestKubeletAccess(t *testing.T) {
 		`IPAddressAllow=127.0.0.0/8 10.0.0.0/24\nIPAddressDeny=::/0 0.0.0.0/0`:                              false,
 		`IPAddressAllow=\nIPAddressDeny=192.0.2.0/24`:                                                       false,
 	} {
-		s := inspectLocally(t, os.Getpid(), `case $* in *IPAddressDeny*kubelet.service) printf '`+shown+`\n' ;; esac`)
+		s := inspectLocally(t, os.Getpid(), `case $* in show?kubelet.service) printf '`+shown+`\n' ;; esac`)
 		f := unitCluster(t, 1, "api.internal:6443")
 		worker(f).KubeletDeny, worker(f).KubeletAllow = s.KubeletDeny, s.KubeletAllow
 		if text := summary(t, f); strings.Contains(text, "warning: w1: the kubelet's unit restricts") != warns {

@@ -219,6 +219,9 @@ func (setup *Setup) possible(f Fault) error {
 		return fmt.Errorf("%s was not queried: quorate does not log in to it, or could not", f.Host)
 	case f.Action == PowerOff && setup.Goal.File.Spec.Drills.Power == nil:
 		return errors.New("the file has no power commands under spec.drills.power")
+	case f.Action != PowerOff && setup.Facts[f.Host].OldHost():
+		return fmt.Errorf("%s has systemd %d, which cannot undo a fault by itself; choose another host", f.Host,
+			setup.Facts[f.Host].Systemd)
 	case f.Action == Clock && is.Container:
 		return fmt.Errorf("%s is a container, which shares its host machine's clock", f.Host)
 	case f.Action == DiskSlow && (is.Container || setup.Facts[f.Host].CgroupV1):

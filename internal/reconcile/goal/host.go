@@ -15,7 +15,7 @@ import (
 func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*Host, error) {
 	in := base
 	in.Self, in.CgroupV1, in.ResolvConf, in.StreamModule = n, seen.CgroupV1, seen.ResolvConf, seen.StreamModule
-	in.Interface, in.Taken, in.Near, in.SELinux = seen.Interface, seen.Taken, seen.Near, seen.SELinux
+	in.Interface, in.Taken, in.Near, in.SELinux, in.OldHost = seen.Interface, seen.Taken, seen.Near, seen.SELinux, seen.OldHost
 	if seen.ReadOnlyUsr {
 		in.Layout.Commands = in.Layout.OptCommands
 	}

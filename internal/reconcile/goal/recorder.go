@@ -58,8 +58,11 @@ func (g *Goal) RecorderFiles(h *Host) []host.File {
 	if b := c.Keep.Backup; b != nil && b.Directory != "" { // "-" lets it start without the directory, and report that
 		writable += " " + strconv.Quote("-"+strings.ReplaceAll(b.Directory, "%", "%%"))
 	}
+	if h.Inputs.OldHost { // its ProtectSystem does not cover /var
+		writable += "\nReadOnlyDirectories=-" + g.Layout.Etcd.Data
+	}
 	// Settings that the recorder reads only at startup are in the digest, so that changing them restarts it.
 	settings := host.Sum(asJSON([]any{c.Binary, c.Keep.History}))[:16]
-	unit := fmt.Appendf(nil, recorderUnit, g.Want.Name, settings, at.Binary, path.Base(path.Dir(at.Recorded)), writable)
+	unit := fmt.Appendf(nil, h.ownUnit(recorderUnit), g.Want.Name, settings, at.Binary, path.Base(path.Dir(at.Recorded)), writable)
 	return []host.File{{Path: at.Recorder, Content: unit, Mode: 0o644}}
 }

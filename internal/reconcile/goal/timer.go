@@ -72,7 +72,7 @@ func (g *Goal) AgentFiles(h *Host) []host.File {
 		minutes = 1
 	}
 	files := []host.File{{Path: at.Config, Content: asJSON(g.timerConfig(h)), Mode: 0o600},
-		{Path: at.Service, Content: fmt.Appendf(nil, keepService, g.Want.Name, at.Binary), Mode: 0o644},
+		{Path: at.Service, Content: fmt.Appendf(nil, h.ownUnit(keepService), g.Want.Name, at.Binary), Mode: 0o644},
 		{Path: at.Timer, Content: fmt.Appendf(nil, keepTimer, minutes), Mode: 0o644}}
 	if dir := g.File.Spec.Keep.TextfileFolder; dir != "" {
 		files = append(files, host.File{Path: at.Exported, Content: []byte(path.Join(dir, agent.Textfile) + "\n"), Mode: 0o600})
@@ -87,6 +87,14 @@ func (g *Goal) AgentFiles(h *Host) []host.File {
 		files = append(files, host.File{Path: at.ClusterFile, Content: asJSON(g.keysConfig(h)), Mode: 0o600, Secret: true})
 	}
 	return files
+}
+
+// ownUnit returns the unit of the timer or the recorder in the form that the host's systemd understands.
+func (h *Host) ownUnit(unit string) string {
+	if h.Inputs.OldHost {
+		return service.OldUnit(unit)
+	}
+	return unit
 }
 
 // backupTo returns the location to which a host uploads complete backups, or "" if it uploads none.

@@ -11,6 +11,7 @@ type HostTraits struct {
 	ResolvConf string
 	CloudInit  bool
 	SELinux    bool
+	OldHost    bool // it is of CentOS 7's age
 	// Docker means that its container runtime is Docker's unit, and PackagedRuntime that quorate runs its distribution's containerd.
 	Docker, PackagedRuntime bool
 	// ReadOnlyUsr means that nothing can be written below /usr.

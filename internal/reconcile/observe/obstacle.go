@@ -131,6 +131,11 @@ func hostProblems(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f
 	if a, err := netip.ParseAddr(h.Node.Address); err == nil && !slices.Contains(f.Addresses, a.String()) {
 		note("%s", lacksAddress(h.Node.Address, f))
 	}
+	for _, v := range []model.Component{model.Nginx, model.HAProxy} {
+		if s := h.Services[v]; f.OldHost() && s != nil && s.Unit != "" {
+			note("its systemd %d is too old for quorate's %s unit; set spec.loadBalancer.kind: %s", f.Systemd, v, spec.BuiltinBalancer)
+		}
+	}
 	if f.DataElsewhere && h.Node.Etcd {
 		note("its etcd does not keep its data in %s; set spec.adopted.paths.etcdData to the directory on the host (for a static pod, the "+
 			"volume's hostPath) or, if the members differ, make %[1]s a symbolic link to it", g.Layout.Etcd.Data)

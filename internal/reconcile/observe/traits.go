@@ -45,7 +45,7 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 		s := goal.HostTraits{CgroupV1: f.CgroupV1, ReadOnlyUsr: f.ReadOnlyUsr, ResolvConf: f.ResolvConf, StreamModule: f.StreamModule,
 			Interface: f.Interfaces[address], PodCIDR: inspect.Subnet(f.Conflist), Taken: f.Taken(file), CloudInit: f.CloudInit}
 		n := nodes[model.HostID(h.Name)]
-		s.NodePodCIDR, s.NodeSince, s.Near, s.SELinux = n.PodCIDR, n.Since, f.Near, f.SELinux
+		s.NodePodCIDR, s.NodeSince, s.Near, s.SELinux, s.OldHost = n.PodCIDR, n.Since, f.Near, f.SELinux, f.OldHost()
 		s.APIServer, s.Etcd, s.Brought = f.Services[model.APIServer].Version, f.Services[model.Etcd].Version, f.Brought
 		s.Docker, s.PackagedRuntime = f.DockerUnit, f.Containerd.Used
 		s.EtcdCluster, s.ElectionTimeout = current(f, past), f.EtcdFlags.One("election-timeout")

@@ -78,6 +78,9 @@ func Balancer(in Inputs) (service.Service, error) {
 		s.Certs = []string{pki.APIServerEtcdClient}
 	}
 	s.Verify = [][]string{s.VerifyUnit(), {binary, "-check", "-config", "{}" + at.Config}}
+	if in.OldHost {
+		s = s.ForOldHost()
+	}
 	var reads []string
 	for _, w := range file.Ways {
 		reads = append(reads, w.Check.CA, w.Check.Certificate, w.Check.Key)

@@ -79,6 +79,7 @@ type Inputs struct {
 	PackagedRuntime bool
 	CgroupV1        bool // no unified cgroup hierarchy; a kubelet ≥ 1.35 must be configured to accept that
 	SELinux         bool // SELinux is enabled, whether enforcing or permissive
+	OldHost         bool // it is of CentOS 7's age; see host.MinSystemd
 	// ResolvConf is the kubelet's resolv.conf; "" means /etc/resolv.conf. With systemd-resolved it is /run/systemd/resolve/resolv.conf,
 	// because pods cannot reach a resolver on the host's loopback.
 	ResolvConf string

@@ -14,8 +14,12 @@ import (
 )
 
 // podFailover reports whether quorate-lb keeps connections to the kubernetes Service away from failed API servers. That takes a second
-// server, and addresses of the Service's IP family.
+// server, and addresses of the Service's IP family. On an old host it would break kube-proxy: before Linux 4.18, nftables and iptables
+// cannot both do NAT.
 func (c Inputs) podFailover() bool {
+	if c.OldHost {
+		return false
+	}
 	wanted, at := c.Spec.LoadBalancer.PodFailover, c.Spec.Network.APIService()
 	return (wanted == nil || *wanted) && len(c.APIServers) > 1 && !slices.ContainsFunc(c.APIServers, func(n topology.Node) bool {
 		address, err := netip.ParseAddr(n.Address)
@@ -29,11 +33,11 @@ type failover struct {
 	wants, reload []string
 }
 
-// failoverOf renders the failover unit, which every node has. The process exits at once if the configuration names no Service, so a
+// failoverOf renders the failover unit, for all but old hosts. The process exits at once if the configuration names no Service, so a
 // reload both starts and stops it. The unit is separate so that the process that accepts connections needs no capabilities, and no
 // restart to get them.
 func failoverOf(in Inputs, root layout.Layout, binary string) failover {
-	if !isNode(in.Self) {
+	if !isNode(in.Self) || in.OldHost {
 		return failover{}
 	}
 	first, second, user := root.Service(model.Balancer), path.Base(root.Balancer.Failover), root.User(model.Balancer)

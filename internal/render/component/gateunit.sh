@@ -1,11 +1,11 @@
 # Restarts the API server's unit, and refuses new connections until it is ready. gateScript fills in the placeholders.
 unit=$UNIT_API_SERVER.service
-open() { nft delete table @TABLE@ 2>/dev/null; systemctl stop quorate-gate.timer quorate-gate.service 2>/dev/null; }
+open() { eval "$open_gate" 2>/dev/null; systemctl stop quorate-gate.timer quorate-gate.service 2>/dev/null; }
 open
 trap open EXIT
 trap 'exit 1' HUP INT TERM
-systemd-run -q --collect --unit=quorate-gate --on-active=60 --timer-property=AccuracySec=1s nft delete table @TABLE@ || exit
-@CLOSE@
+systemd-run -q --unit=quorate-gate --on-active=60 --timer-property=AccuracySec=1s sh -c "${open_gate:-true} || true" || exit
+close_gate
 old=$(systemctl show -p MainPID $unit | cut -d= -f2-)
 [ "$old" = 0 ] || sleep 1 # for the requests on connections that were just accepted
 systemctl daemon-reload
@@ -17,5 +17,5 @@ while [ "$(date +%s)" -lt $end ]; do
 	new=$(systemctl show -p MainPID $unit | cut -d= -f2-)
 	[ "$new" != "$old" ] && [ "$new" != 0 ] || continue
 	@WHERE@
-	! @READYZ@ || break
+	if @CURL@ @CLIENT@ "@READYZ@" || retry_with_openssl $? 2 "@READYZ@" $AT_API_CLIENT_CERT $AT_API_CLIENT_KEY >/dev/null; then break; fi
 done

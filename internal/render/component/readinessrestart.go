@@ -5,30 +5,22 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 )
 
 // These scripts keep new connections away from an adopted API server while it restarts, so that load balancers that do not
 // check its readiness go elsewhere at once. Root on the host is let in, because the API server connects to itself; a load
 // balancer on the host runs as another user.
-const (
-	gateNeedsNft = `nft=$(command -v nft) || echo "nft is not installed, so new connections may reach the API server before it is ready"
-`
-	closeGate = `refuse="tcp dport $PORT_API_SERVER tcp flags & (syn | ack) == syn reject with tcp reset"
-nft "add table ` + refusal + `; flush table ` + refusal + `;
-	add chain ` + refusal + ` new { type filter hook input priority -10; };
-	add rule ` + refusal + ` new iif != lo $refuse;
-	add chain ` + refusal + ` own { type filter hook output priority -10; };
-	add rule ` + refusal + ` own oif lo meta skuid != 0 $refuse" 2>/dev/null
-`
-	queryReadyz = `curl -qgskf --noproxy '*' -m 2 -o /dev/null --cert $AT_API_CLIENT_CERT --key $AT_API_CLIENT_KEY ` +
-		`https://$at_api:$PORT_API_SERVER/readyz`
-)
+//
+//go:embed gate.sh
+var gateText string
 
-// gateScript fills in the placeholders of gateunit.sh or gatepod.sh.
+// gateScript completes gateunit.sh or gatepod.sh.
 func gateScript(at layout.Layout, text string) string {
-	parts := strings.NewReplacer("@TABLE@", refusal, "@CLOSE@\n", closeGate, "@WHERE@", service.Where(at), "@READYZ@", queryReadyz)
-	return at.Script(gateNeedsNft + parts.Replace(text))
+	parts := strings.NewReplacer("@TABLE@", refusal, "@WHERE@", service.Where(at), "@READYZ@", readyz(at)[0].URL,
+		"@CURL@", "curl -qgskf --noproxy '*' -m 2 -o /dev/null", "@CLIENT@", "--cert $AT_API_CLIENT_CERT --key $AT_API_CLIENT_KEY")
+	return at.Script(host.OldHost + "IPTABLES='" + service.Iptables + "'\n" + parts.Replace(gateText+text))
 }
 
 //go:embed gateunit.sh
@@ -37,7 +29,7 @@ var gateUnitText string
 // RestartGated returns a script that restarts an adopted API server's unit. New connections are refused until the server is ready again,
 // for at most a minute.
 func RestartGated(at layout.Layout) string {
-	return gateScript(at, gateUnitText)
+	return gateScript(at, service.RetryWithOpenSSL+gateUnitText)
 }
 
 //go:embed gatepod.sh

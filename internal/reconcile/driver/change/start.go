@@ -40,7 +40,8 @@ func Start(ctx context.Context, e remote.Env, r Request) error {
 
 // holdKubeletScript keeps the kubelet from seeing a new manifest until StopPodsScript has run, for at most a minute.
 const holdKubeletScript = `systemctl stop quorate-hold.timer 2>/dev/null || true
-systemd-run -q --collect --unit=quorate-hold --on-active=60 --timer-property=AccuracySec=1s systemctl start $UNIT_KUBELET
+systemctl reset-failed quorate-hold.service 2>/dev/null || true
+systemd-run -q --unit=quorate-hold --on-active=60 --timer-property=AccuracySec=1s systemctl start $UNIT_KUBELET
 systemctl stop $UNIT_KUBELET`
 
 // HoldKubelet stops the kubelet before a manifest changes, if its pods are about to restart with it.

@@ -1,7 +1,8 @@
 # Prints what the name $1 would resolve to if /etc/hosts had the content on stdin. It bypasses systemd-resolved and nscd, which use the
 # real file. All mounts are in a private namespace, so nothing changes on the host.
 command -v unshare >/dev/null || { echo "unshare is not installed; install util-linux" >&2; exit 1; }
-exec unshare -m --propagation private sh -euc '
+exec unshare -m sh -euc '
+mount --make-rprivate /
 export LC_ALL=C
 bind() { [ ! -e "$2" ] || mount --bind "$1" "$2"; }
 resolv=/run/systemd/resolve/resolv.conf

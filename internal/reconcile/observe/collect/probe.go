@@ -218,7 +218,7 @@ func (o *Observer) retry(ctx context.Context, h host.Host, probeGoal *goal.Goal,
 // them.
 func (o *Observer) note(id model.HostID, f inspect.Facts) {
 	if was := o.facts[id]; f.Err != nil {
-		f.Files, f.Links, f.SELinux = was.Files, was.Links, was.SELinux
+		f.Files, f.Links, f.SELinux, f.Systemd = was.Files, was.Links, was.SELinux, was.Systemd
 		f.CgroupV1, f.ReadOnlyUsr, f.ResolvConf, f.Conflist = was.CgroupV1, was.ReadOnlyUsr, was.ResolvConf, was.Conflist
 	} else if h, named := o.File.Host(string(id)); named && h.Has(spec.RoleControlPlane) { // workers cannot raise the timeout
 		o.slowest = max(o.slowest, f.Took, time.Nanosecond) // zero means that none has responded

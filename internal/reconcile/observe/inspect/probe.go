@@ -50,7 +50,7 @@ func render(at layout.Layout) string {
 	text = strings.Replace(text, "# @OVERRIDES@\n", service.OverridesScript+packageText, 1)
 	text = strings.Replace(text, "@ROTATION@", component.HAProxyServers(at), 1)
 	text = strings.Replace(text, "@IMAGES@", component.ListImages(at), 1)
-	text = service.DigestScript + service.DockerSocket + text
+	text = host.OldHost + service.DigestScript + service.DockerSocket + text
 	return at.Script("probe() {\n" + text + "\n}\noutput=$(probe)\nprintf '%s\\n' \"$output\"\n")
 }
 

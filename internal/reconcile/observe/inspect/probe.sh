@@ -15,7 +15,7 @@ frame "os"; show /etc/os-release
 U=$(uname -rm) # the release always comes first
 frame "arch"; echo "${U##* }"
 frame "kernel"; echo "${U% *}"
-frame "systemd"; systemctl --version 2>/dev/null
+frame "systemd"; is_old=; ! old_host || is_old=yes; echo "$systemd"
 frame "machine-id"; show /etc/machine-id
 frame "swap"; [ ! -f /proc/swaps ] || { read -r l; while read -r l; do echo "$l"; done; } </proc/swaps
 frame "cgroup"; [ -f /sys/fs/cgroup/cgroup.controllers ] && echo v2 || echo v1
@@ -138,7 +138,7 @@ R=
 frame "readyz"; is_up $UNIT_API_SERVER && { R=$(response $UNIT_API_SERVER.1); echo "$R"; [ "$R" = ok ] || ! is_active $UNIT_API_SERVER || serves=; }
 # Check that the API server's certificate is valid for the endpoint's name.
 frame "name"; [ "$R" != ok ] || case $(response name) in
-'' | 000) curl -qs --noproxy '*' -m 3 -o /dev/null --cacert $AT_CA_CERT --connect-to "::$at_api:$PORT_API_SERVER" "https://$ENDPOINT/"; echo $? ;; # the reason
+'' | 000) check_name 3 $AT_CA_CERT "$at_api:$PORT_API_SERVER" "https://$ENDPOINT/"; echo $? ;; # the reason
 *) echo 0 ;;
 esac
 # A server that is no longer ready may be waiting for an unresponsive etcd member. curl exits with 28 on a timeout, but not on a refusal.

@@ -42,20 +42,26 @@ func listeners(text string, owners map[int]string) (out []Listener) {
 	return out
 }
 
+// splitSocket splits an address as ss prints it. Old versions put no brackets around an IPv6 address.
+func splitSocket(s string) (host, port string) {
+	i := strings.LastIndex(s, ":")
+	if i <= 0 {
+		return s, ""
+	}
+	return strings.Trim(s[:i], "[]"), s[i+1:]
+}
+
 // listening parses a line of ss for a listening socket: LISTEN, two numbers and both addresses.
 func listening(l string) (at Listener, users string, ok bool) {
 	w := strings.Fields(l)
 	if len(w) < 5 || w[0] != "LISTEN" || !number(w[1]) || !number(w[2]) || !strings.HasSuffix(w[4], ":*") {
 		return at, "", false
 	}
-	host, port := w[3], ""
-	if i := strings.LastIndex(host, ":"); i > 0 {
-		host, port = host[:i], host[i+1:]
-	}
+	host, port := splitSocket(w[3])
 	if _, after, found := strings.Cut(l, w[4]); found {
 		users = after
 	}
-	return Listener{Address: first(IPs([]string{strings.Trim(host, "[]")})), Port: port}, users, host != "" && number(port)
+	return Listener{Address: first(IPs([]string{host})), Port: port}, users, host != "" && number(port)
 }
 
 // connected parses a line of ss for a connection: ESTAB, two numbers, both addresses, and optionally its processes.
@@ -64,8 +70,8 @@ func connected(l string) (to string, ok bool) {
 	if len(w) < 5 || w[0] != "ESTAB" || !number(w[1]) || !number(w[2]) {
 		return "", false
 	}
-	to, port, err := net.SplitHostPort(w[4])
-	return net.JoinHostPort(strings.TrimPrefix(to, "::ffff:"), port), err == nil && number(port)
+	to, port := splitSocket(w[4])
+	return net.JoinHostPort(strings.TrimPrefix(to, "::ffff:"), port), number(port)
 }
 
 // clients returns the source addresses of incoming connections, by local port.
@@ -81,9 +87,9 @@ func clients(text string) map[string][]string {
 		if !is {
 			continue
 		}
-		_, port, err := net.SplitHostPort(strings.Fields(l)[3])
+		_, port := splitSocket(strings.Fields(l)[3])
 		host, _, _ := net.SplitHostPort(from)
-		if err == nil && open[port] && !slices.Contains(out[port], host) {
+		if open[port] && !slices.Contains(out[port], host) {
 			out[port] = append(out[port], host)
 		}
 	}

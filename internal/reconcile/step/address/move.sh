@@ -19,7 +19,7 @@ restart_pending() {
 	for n in $(sort -u "$pending_restarts"); do
 		if no_unit "$n"; then
 			for p in $(own_pids "$n"); do kill "$p" || true; done
-		elif [ "$(systemctl is-active "$n.service")" != inactive ]; then
+		elif ! systemctl is-active "$n.service" | grep -qxE 'inactive|unknown'; then
 			systemctl reset-failed -q "$n.service" || true
 			systemctl restart "$n.service"
 		fi

@@ -136,5 +136,8 @@ func cleanScript(at layout.Layout, of model.Origin) string {
 	return at.Script(etcdUnit + cleanOwn())
 }
 
-const DropFenceUnit = `[ ! -e $AT_FENCE_UNIT ] || { systemctl disable -q --no-reload ${AT_FENCE_UNIT##*/}; rm $AT_FENCE_UNIT; }
+// DropFenceUnit is a script that removes the unit that loads the fence at boot, and the fence's iptables rules.
+var DropFenceUnit = host.OldHost + service.Iptables + `[ ! -e $AT_FENCE_UNIT ] || ! old_host || delete_rules quorate-etcd
+[ ! -s $AT_FENCE_UNIT ] || systemctl disable -q --no-reload ${AT_FENCE_UNIT##*/}
+rm -f $AT_FENCE_UNIT
 `

@@ -214,7 +214,7 @@ fi
 [ ! -e $AT_KEEP_CONFIG ] || remove_timer
 
 # Stop the transient units of earlier runs, except the one that runs this script.
-for f in /run/systemd/transient/quorate-*.service; do
+for f in /run/systemd/transient/quorate-*.service /run/systemd/system/quorate-*.service; do # the latter with systemd 219
 	u=$(basename "$f")
 	if [ -f "$f" ] && [ "$u" != quorate-clean.service ]; then systemctl stop "$u" 2>/dev/null; fi
 done

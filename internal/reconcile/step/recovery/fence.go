@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/nodes"
@@ -79,13 +81,20 @@ sync $AT_FENCE_UNIT $AT_UNITS/multi-user.target.wants
 `
 }
 
+//go:embed fenceiptables.sh
+var fenceIptables string
+
+// putFenceScript returns a script that installs the fence on its standard input.
+func putFenceScript(at layout.Layout) string {
+	return "set -eu\n" + at.Script(host.OldHost+service.Iptables+fenceIptables+putFenceUnit(at)) + etcd.PutFence(at.Own.Fence)
+}
+
 // writeFence blocks the addresses from reaching the host's etcd. An empty list removes the fence.
 func writeFence(ctx context.Context, e remote.Env, addresses []string) error {
 	at := e.Goal.Layout
 	script := host.Script{What: "remove the etcd firewall rules", Text: "set -eu\n" + at.Script(nodes.DropFenceUnit) + etcd.DropFence(at.Own)}
 	if len(addresses) > 0 {
-		script = host.Script{What: "add the etcd firewall rules",
-			Text:  "set -eu\n" + at.Script(putFenceUnit(at)) + etcd.PutFence(at.Own.Fence),
+		script = host.Script{What: "add the etcd firewall rules", Text: putFenceScript(at),
 			Stdin: strings.NewReader(etcd.Fence(at.Etcd, addresses))}
 	}
 	_, err := host.Output(ctx, e.Host, script)
@@ -126,7 +135,7 @@ func (s PutFence) Effect(c *model.Cluster) {
 
 func (s PutFence) Interim(*model.Cluster) {}
 
-// Do implements Action. If nft does not work on the host, it warns and continues, rather than leave the cluster without etcd.
+// Do implements Action. If the host cannot filter packets, it warns and continues, rather than leave the cluster without etcd.
 func (s PutFence) Do(ctx context.Context, e remote.Env) error {
 	addresses := slices.Clone(e.Recovery.Outside)
 	for _, more := range e.Fence {

@@ -20,7 +20,7 @@ flush() { case $(sync --help) in *--file-system*) sync -f "$1" ;; *) sync ;; esa
 # etcd_stopped: exits unless etcd is stopped. The planner counts a crash-looping unit as stopped, so that is stopped here.
 etcd_stopped() {
 	state=$(service_state "$UNIT_ETCD")
-	if [ "$state" = activating ] && [ "$(systemctl show -p NRestarts "$UNIT_ETCD.service" | cut -d= -f2-)" != 0 ]; then
+	if [ "$state" = activating ] && ! systemctl show "$UNIT_ETCD.service" | grep -qx NRestarts=0; then
 		systemctl stop "$UNIT_ETCD.service"
 		state=$(service_state "$UNIT_ETCD")
 	fi

@@ -8,5 +8,5 @@ import (
 )
 
 func TestShellcheck(t *testing.T) {
-	shelltest.Check(t, recoverVerbs(layout.Systemd(), recoverScript))
+	shelltest.Check(t, recoverVerbs(layout.Systemd(), recoverScript), putFenceScript(layout.Kubeadm()))
 }

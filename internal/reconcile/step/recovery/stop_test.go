@@ -77,7 +77,7 @@ func TestSwapBesideACrashLoop(t *testing.T) {
 		for path, text := range map[string]string{at.Own.Recovery: `{"id":"x"}`, dir + "/state": "activating\n"} {
 			testenv.WriteFile(t, path, text, 0o600)
 		}
-		systemctl := fmt.Sprintf("systemctl() { case $* in is-active*) cat %[1]s/state ;; *NRestarts*) echo %[2]d ;; "+
+		systemctl := fmt.Sprintf("systemctl() { case $* in is-active*) cat %[1]s/state ;; show*) echo NRestarts=%[2]d ;; "+
 			"stop*) echo inactive >%[1]s/state ;; esac; }\n", dir, restarts)
 		cmd := exec.Command("sh", "-s", "--", "swap", "x")
 		cmd.Stdin = strings.NewReader(recoverVerbs(at, systemctl+recoverScript))
