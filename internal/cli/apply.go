@@ -78,10 +78,11 @@ at any time: the next apply continues from the current state.`,
 			}
 		}
 		return s.probed(cmd, f, c.Seen, probe, func() error {
-			if err := s.apply(cmd, f, c, "apply"); err != nil {
+			err := s.apply(cmd, f, c, "apply")
+			if err != nil && !errors.As(err, new(apply.StoppedError)) {
 				return c.Explain(cmd.Context(), err)
 			}
-			return s.sayStale(cmd, f, s.refs().Gone(c.Seen))
+			return errors.Join(err, s.sayStale(cmd, f, s.refs().Gone(c.Seen)))
 		})
 	})
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")

@@ -20,24 +20,29 @@ func doctorUpgradeCommand() *cobra.Command {
 		Long: `Find what would block an upgrade or be affected by it: flags and feature gates that the new
 version lacks, nodes that are too old, drains that would never finish, webhooks that fail
 closed, and calls to APIs that are being removed. Nothing is changed. Plan and apply run the
-same checks before an upgrade starts.
+same checks before an upgrade starts. If the cluster's version is no longer maintained and you
+name no newer one, it shows the route to the oldest maintained version.
 Exits with 0 if it finds nothing, otherwise with 1.`,
 		Args: cobra.NoArgs,
 	}
 	cmd.Flags().StringVar(&to, "to", "", "the target Kubernetes version (default: the one in the file)")
 	return withSession(cmd, noArtifacts, func(s *session, f form) error {
-		v, err := artifact.Resolve(cmp.Or(to, s.file.Spec.Kubernetes.Version), s.file.Spec.Artifacts.Versions)
+		target := cmp.Or(to, s.file.Spec.Kubernetes.Version)
+		v, err := artifact.Resolve(target, s.file.Spec.VersionOverrides(target))
 		if err != nil {
 			return usageError{fmt.Errorf("--to: %w", err)}
 		}
 		if why := feature.UpgradeTo.VersionRefusal(v.Kubernetes); why != "" {
 			return usageError{errors.New(why)}
 		}
-		ob, err := s.engine.Observe(cmd.Context())
+		ob, err := s.engine.ObserveForUpgrade(cmd.Context())
 		if err != nil {
 			return err
 		}
-		r := s.operation(apply.Operation{}).CheckUpgrade(cmd.Context(), ob, v)
+		r, err := s.operation(apply.Operation{}).Advise(cmd.Context(), ob, v, to != "")
+		if err != nil {
+			return err
+		}
 		return f.findings(cmd, r.Text(), "upgrade", r, r.OK())
 	})
 }

@@ -80,6 +80,7 @@ func (t *target) open(cmd *cobra.Command, get artifactLoader) (*session, error) 
 		s.hosts[model.HostID(h.Name)] = connect(config)
 	}
 	s.engine = engine.New(file, s.arts, s.hosts)
+	s.engine.KeepVersions(func(file *spec.Cluster, arts goal.Artifacts) { s.file, s.arts = file, arts })
 	s.engine.OnSlowHosts(func(late []model.HostID, most time.Duration) {
 		fmt.Fprintf(s.errOut, "Still waiting for %s (gives up after %s)\n", plan.Hosts(late), seconds.Seconds(most))
 	})

@@ -26,13 +26,22 @@ CA, expires within 30 days. Pending changes and certificates that are due for re
 but do not affect the exit code.`,
 		Args: cobra.NoArgs,
 	}
-	return withObservation(cmd, artifactNamesForStatus, func(s *session, ob *observe.Observation, f form) error {
-		targets, _, err := s.engine.Targets(cmd.Context(), ob)
+	return withObservation(cmd, artifactNamesForStatus, func(s *session, ob *observe.Observation, f form) (err error) {
+		desired := ob
+		if s.engine.KeepsVersions() {
+			if desired, err = s.engine.ObserveForUpgrade(cmd.Context()); err != nil {
+				return err
+			}
+		}
+		targets, _, err := s.engine.Targets(cmd.Context(), desired, 0)
 		if err != nil {
 			return err
 		}
 		p := engine.CombinedPlan(targets)
 		st := status.Of(ob, &p, "", time.Now())
+		if desired != ob {
+			st.AwaitsUpgrade(desired)
+		}
 		if api := s.engine.AnyAPI(cmd.Context(), ob); api != nil && ob.API.Err == nil {
 			if st.Drills, err = api.Verdicts(cmd.Context()); err != nil {
 				st.Notes = append(st.Notes, "could not read the drill results: "+err.Error())

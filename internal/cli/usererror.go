@@ -52,7 +52,7 @@ func explain(cmd *cobra.Command, err error) userError {
 	var refused etcdadmin.Refused
 	var unusable backup.RefusedError
 	switch {
-	case errors.Is(err, errStopped):
+	case errors.Is(err, errStopped), errors.As(err, new(apply.StoppedError)) && len(blocked.Plan.Blocked) == 0:
 		e.next = again + " to continue"
 	case errors.As(err, new(engine.FailedError)), errors.As(err, new(failedStepError)), errors.As(err, new(apply.PodNetworkError)):
 		e.next = "fix the cause, then run " + again + "; completed steps are skipped"

@@ -59,8 +59,12 @@ func (l *checker) manifest(id model.HostID, v model.Component, is service.State,
 	l.image(pod.Image(), want.Made.Image)
 	const delay = "shutdown-delay-duration"
 	if v == model.APIServer && len(l.ob.Have.Serving()) > 1 && !pod.Flags().Has(delay) && want.Made.Flags[delay] == "" {
-		l.note(finding.Warning, "flags", "apply "+delay+": 2s and shutdown-watch-termination-grace-period: 1s first, in "+
-			"spec.components.kube-apiserver.extraArgs", "API servers exit before load balancers notice, so some requests may fail")
+		settings := delay + ": 2s"
+		if grace := "shutdown-watch-termination-grace-period"; !release.NotYet(v.String(), l.running(), grace) {
+			settings += " and " + grace + ": 1s"
+		}
+		l.note(finding.Warning, "flags", "apply "+settings+" first, in spec.components.kube-apiserver.extraArgs",
+			"API servers exit before load balancers notice, so some requests may fail")
 	}
 	args := arguments(v, pod.Flags())
 	for flag := range want.Made.Flags { // the cluster file overrides these
@@ -103,8 +107,9 @@ func (l *checker) unit(id model.HostID, v model.Component, is service.State) {
 			"%s on %s did not report its version and would not be upgraded", v, id)
 		return
 	}
-	if v == model.Etcd && release.Minor(is.Version) < 6 && release.Minor(l.etcd) >= 6 {
-		l.note(finding.Warning, "etcd", "first change any timer or cron job that uses them to etcdctl snapshot save (v3 API) and etcdutl",
+	if v == model.Etcd && !lacksV2(is.Version) && lacksV2(l.etcd) {
+		at, _ := l.firstWith("etcd", lacksV2)
+		at.note(finding.Warning, "etcd", "first change any timer or cron job that uses them to etcdctl snapshot save (v3 API) and etcdutl",
 			"upgrading etcd also replaces etcdctl, which from 3.6 lacks the v2 API and the commands backup, snapshot restore and "+
 				"snapshot status, so backup scripts that use them fail")
 	}
@@ -113,14 +118,15 @@ func (l *checker) unit(id model.HostID, v model.Component, is service.State) {
 		return
 	}
 	flags, f := edit.ReadArguments(is.Argv[1:]), l.ob.Facts[id]
-	file := fmt.Sprintf("%s on %s", flags.One("config"), id)
+	file := fmt.Sprintf("%s on %s", cmp.Or(flags.One("config"), "a configuration file"), id)
 	args := arguments(v, flags)
 	l.flags(in("the flags of %s on %s, and restart it", v, id), v.String(), args, nil)
 	l.configuration(in("%s", file), config)
-	if v == model.Kubelet && f.CgroupV1 && release.Minor(l.To) >= 35 && config["failCgroupV1"] != false &&
+	if v == model.Kubelet && f.CgroupV1 && release.NoCgroupV1.In(l.To) && config["failCgroupV1"] != false &&
 		flags.One("fail-cgroupv1") != "false" {
-		l.note(finding.Error, "cgroups", "boot it with cgroup v2, or set failCgroupV1: false in "+file,
-			"%s uses cgroup v1, on which the kubelet does not start since 1.35", id)
+		at := l.before(release.NoCgroupV1).under("the kubelet does not start on cgroup v1, which these nodes use", string(id))
+		at.note(finding.Error, "cgroups", "boot it with cgroup v2, or set failCgroupV1: false in "+file,
+			"%s uses cgroup v1, on which the kubelet does not start since %s", id, release.NoCgroupV1)
 	}
 	if f.ReadOnlyUsr && strings.HasPrefix(is.Argv[0], "/usr/") {
 		l.note(finding.Error, "nodes", "move it to a writable directory", "%s on %s is read-only", is.Argv[0], id)

@@ -5,6 +5,8 @@ import (
 	"context"
 	_ "embed"
 	"encoding/json"
+	"errors"
+	"io/fs"
 	"maps"
 	"path"
 	"regexp"
@@ -34,6 +36,15 @@ func list[T any](ctx context.Context, l *checker, on model.HostID, path string) 
 	return all, nil
 }
 
+// listIfServed is like list, but finds no objects of an API that the server lacks.
+func listIfServed[T any](ctx context.Context, l *checker, on model.HostID, path string) ([]T, error) {
+	all, err := list[T](ctx, l, on, path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return all, err
+}
+
 // webhooks finds unavailable webhooks, which may reject the pods that an upgrade recreates.
 func (l *checker) webhooks(ctx context.Context, on model.HostID) error {
 	all, err := kubeapi.UnavailableWebhooks(ctx, l.from(on))
@@ -45,22 +56,47 @@ func (l *checker) webhooks(ctx context.Context, on model.HostID) error {
 
 var metricLabel = regexp.MustCompile(`(\w+)="([^"]*)"`)
 
-// deprecated finds requests to APIs that the target version removes. Each server knows only the requests since its own start.
-func (l *checker) deprecated(ctx context.Context, on model.HostID) error {
-	text, err := l.Get(ctx, on, "/metrics", nil)
-	for line := range strings.Lines(string(text)) {
-		if !strings.HasPrefix(line, "apiserver_requested_deprecated_apis{") {
+// samples returns the labels of the samples that are not 0, of the metrics whose lines start with a prefix.
+func samples(metrics []byte, prefix string) (out []map[string]string) {
+	for line := range strings.Lines(string(metrics)) {
+		if !strings.HasPrefix(line, prefix) || strings.HasSuffix(strings.TrimSpace(line), " 0") {
 			continue
 		}
-		of := map[string]string{}
+		labels := map[string]string{}
 		for _, m := range metricLabel.FindAllStringSubmatch(line, -1) {
-			of[m[1]] = m[2]
+			labels[m[1]] = m[2]
 		}
-		if gone := release.Minor(of["removed_release"]); gone > 0 && gone <= release.Minor(l.To) {
-			l.note(finding.Warning, "apis",
-				"move its clients to a newer version; the audit log annotates their requests with k8s.io/removed-release",
-				"%s of %s was requested%s and is removed in %s", of["resource"], path.Join(of["group"], of["version"]), l.callers(ctx, on, of),
-				of["removed_release"])
+		out = append(out, labels)
+	}
+	return out
+}
+
+// deprecated finds requests to APIs that the upgrade removes. A server remembers each until it restarts, even if the client is long gone.
+// So only an open watch blocks, and only for the removals of old versions, which break many controllers.
+func (l *checker) deprecated(ctx context.Context, on model.HostID) error {
+	if l.crosses(release.DeprecatedAPIMetric) {
+		l.note(finding.Warning, "apis", "check again at "+release.Upgrades.String(),
+			"API servers before %s do not report which deprecated APIs are in use", release.DeprecatedAPIMetric)
+		return nil
+	}
+	text, err := l.Get(ctx, on, "/metrics", nil)
+	open := samples(text, "apiserver_longrunning_") // old versions call it a gauge, and newer ones requests
+	for _, of := range samples(text, "apiserver_requested_deprecated_apis{") {
+		removal := of["removed_release"]
+		gone := release.Since(release.Minor(removal))
+		if gone == 0 || !gone.In(l.To) || release.RequestsItself(l.running(), of["group"], of["resource"]) {
+			continue
+		}
+		const fix = "move its clients to a newer version; the audit log annotates their requests with k8s.io/removed-release"
+		api, by := of["resource"]+" of "+path.Join(of["group"], of["version"]), l.callers(ctx, on, of)
+		if !release.Recent.In(removal) && slices.ContainsFunc(open, func(w map[string]string) bool {
+			return w["group"] == of["group"] && w["version"] == of["version"] && w["resource"] == of["resource"]
+		}) {
+			l.before(gone).under("running clients use APIs that are removed in "+removal, api+by).
+				note(finding.Error, "apis", fix, "%s is in use%s and is removed in %s", api, by, removal)
+		} else {
+			l.before(gone).under("these APIs were requested and are removed in "+removal, api+by).
+				note(finding.Warning, "apis", fix, "%s was requested%s and is removed in %s", api, by, removal)
 		}
 	}
 	return err

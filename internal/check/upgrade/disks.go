@@ -25,13 +25,15 @@ func (l *checker) disks(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute) // an unresponsive host causes a warning instead of stalling the plan
 	defer cancel()
 	ids := l.ob.LoggedIn()
+	v2Ends, _ := l.firstWith("etcd", lacksV2)
+	keepsEtcd := l.ob.Have.Origins.Cloned(model.Etcd) && !l.ob.Goal.WantsVersion(model.Etcd)
 	outputs, errs := make([]string, len(ids)), make([]error, len(ids))
 	host.Each(ids, func(i int, id model.HostID) {
 		script, h := "", l.On(id)
-		if release.Series(l.ob.Etcd.Status[id].Version) == "3.5" && release.Minor(l.etcd) > 5 {
+		if is := l.ob.Etcd.Status[id].Version; is != "" && !lacksV2(is) && lacksV2(l.etcd) && !keepsEtcd {
 			script = v2Script
 		}
-		if is := release.Minor(l.ob.API.Nodes[id].Version); is > 0 && is < 34 && release.Minor(l.To) >= 34 {
+		if !release.StrictStaticPods.In(l.ob.API.Nodes[id].Version) && release.StrictStaticPods.In(l.To) {
 			script += podsScript
 		}
 		if script != "" && h != nil && l.ob.Have.At(id).Up() {
@@ -45,12 +47,14 @@ func (l *checker) disks(ctx context.Context) {
 		for line := range strings.Lines(outputs[i]) {
 			switch what, file, _ := strings.Cut(strings.TrimSpace(line), " "); what {
 			case "v2":
-				l.note(finding.Error, "etcd", "migrate and delete these keys, or pin etcd 3.5 in artifacts.versions",
+				v2Ends.note(finding.Error, "etcd", "migrate and delete these keys, or pin etcd 3.5 in artifacts.versions",
 					"etcd on %s has keys in its v2 store according to its last snapshot, and etcd 3.6 does not start with them", id)
 			case "pod":
-				l.note(finding.Warning, "pods", "use files on the host instead",
+				l.before(release.StrictStaticPods).note(finding.Warning, "pods", "use files on the host instead",
 					"the static pod %s on %s appears to reference an API object, which kubelets reject since 1.34", file, id)
 			}
 		}
 	}
 }
+
+func lacksV2(etcd string) bool { return release.Compare(etcd, release.EtcdWithoutV2) >= 0 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/finding"
 )
@@ -58,4 +59,17 @@ func (l *checker) hashes(ctx context.Context, voters []model.HostID, revision in
 			}
 		}
 	}
+}
+
+// etcdVersions returns the members' versions in ascending order, or none if the upgrade leaves etcd to its owner. An adopted unit may
+// follow the target version although it does not follow the file's.
+func (l *checker) etcdVersions() []string {
+	all := l.ob.Versions(model.Etcd)
+	if len(all) == 0 && l.ob.Have.Origins.Cloned(model.Etcd) && l.ob.Goal.File.Spec.VersionOverrides(l.To)["etcd"] != "" {
+		for _, is := range l.ob.Etcd.Status {
+			all = append(all, is.Version)
+		}
+		slices.SortFunc(all, release.Compare)
+	}
+	return all
 }

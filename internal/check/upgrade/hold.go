@@ -4,9 +4,12 @@ import (
 	"errors"
 	"slices"
 
+	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Due reports whether a plan is ready to run and would start an upgrade.
@@ -14,17 +17,49 @@ func Due(ob *observe.Observation, p plan.Plan) bool {
 	return len(p.Blocked) == 0 && !p.Empty() && Begins(ob)
 }
 
+// Overrides are the errors that the operator accepts.
+type Overrides struct {
+	Ignored    []string // names of checks
+	ForceDrain bool
+}
+
+func (o Overrides) blocks(f finding.Finding) bool {
+	return f.Blocks(o.Ignored) && (f.Check != DrainCheck || !o.ForceDrain)
+}
+
 // Hold adds the findings to a plan. Errors block it, whereas warnings and the errors of ignored checks become notes.
-func (r Report) Hold(p *plan.Plan, ignored []string, forceDrain bool) {
+func (r Report) Hold(p *plan.Plan, o Overrides) {
 	for _, f := range r.Findings {
-		if !f.Blocks(ignored) || f.Check == DrainCheck && forceDrain {
+		if !o.blocks(f) {
 			p.Notes = append(p.Notes, f.Summary())
-			continue
 		}
-		p.Blocked = append(p.Blocked, plan.Refused{
-			Step: plan.About{Kind: "check-upgrade", Host: p.Have.Critical()[0], Title: "begin the upgrade"},
-			Err:  errors.New(f.Summary() + " (or pass --ignore-upgrade-checks " + f.Check + ")")})
 	}
+	p.Blocked = append(p.Blocked, r.Blockers(p.Have, o)...)
+}
+
+// Blockers returns the errors as refused steps.
+func (r Report) Blockers(have model.Cluster, o Overrides) []plan.Refused {
+	return lists.Map(lists.Where(r.Findings, o.blocks), func(f finding.Finding) plan.Refused {
+		return plan.Refused{Step: plan.About{Kind: "check-upgrade", Host: have.Critical()[0], Title: "begin the upgrade"},
+			Err: errors.New(f.Summary() + " (or pass --ignore-upgrade-checks " + f.Check + ")")}
+	})
+}
+
+// UpTo leaves out the findings that affect only minor versions after the given one.
+func (r Report) UpTo(version string) Report {
+	r.Findings = lists.Where(r.Findings, func(f finding.Finding) bool { return r.timings[f.String()].before.In(version) })
+	return r
+}
+
+// FirstBlocked returns the first minor version that an error forbids, or 0. If an interrupted upgrade resumes, errors that depend on no
+// version are left to the check before the next minor version, because the interruption may have caused them.
+func (r Report) FirstBlocked(o Overrides, resumes bool) (first release.Since) {
+	for _, f := range lists.Where(r.Findings, o.blocks) {
+		if at := r.affects(f); (first == 0 || at < first) && (!resumes || r.timings[f.String()].before != 0) {
+			first = at
+		}
+	}
+	return first
 }
 
 // OK reports whether the checks found neither an error nor a warning.

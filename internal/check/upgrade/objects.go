@@ -47,6 +47,10 @@ func (l *checker) unstable(ctx context.Context, on model.HostID) error {
 			if !slices.Contains(kind.Verbs, "list") || !alpha && (ends == "" || release.Minor(ends) > release.Minor(l.To)) {
 				continue
 			}
+			// Every beta kind of old versions gets a successor in time, except for PodSecurityPolicy, which has its own check.
+			if !alpha && (!release.Recent.In(ends) || release.RequestsItself(l.running(), api.Spec.Group, kind.Name)) {
+				continue
+			}
 			// Skip a kind that has a stable version: that will serve it, and listing the beta version would count as a deprecated
 			// request.
 			var stable metav1.APIResourceList
@@ -59,7 +63,8 @@ func (l *checker) unstable(ctx context.Context, on model.HostID) error {
 				return err
 			case len(objects) == 0:
 			case !alpha:
-				l.note(finding.Warning, "objects", "first upgrade to a minor version that serves a newer API version, and migrate them there",
+				l.before(release.Since(release.Minor(ends))).note(finding.Warning, "objects",
+					"first upgrade to a minor version that serves a newer API version, and migrate them there",
 					"there are %s of %s, which is no longer served in %s", kind.Name, name, ends)
 			default:
 				l.note(finding.Error, "objects", "delete them, unless the release notes say that they are still supported",

@@ -11,7 +11,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
-	"k8s.io/klog/v2"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
@@ -145,12 +144,8 @@ func rejects(ob *observe.Observation, c model.Cluster, id model.HostID, p corev1
 			taints = append(taints, kubeapi.ControlPlaneTaints(ob.Goal.Artifacts.Versions.Kubernetes)...)
 		}
 	}
-	for _, t := range taints {
-		transient := t.Key == corev1.TaintNodeUnschedulable || t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
-		tolerates := func(by corev1.Toleration) bool { return by.ToleratesTaint(klog.Background(), &t, true) }
-		if !transient && t.Effect != corev1.TaintEffectPreferNoSchedule && !slices.ContainsFunc(p.Spec.Tolerations, tolerates) {
-			return "has the taint " + t.ToString()
-		}
+	if t, is := untolerated(p, taints); is {
+		return "has the taint " + t.ToString()
 	}
 	return ""
 }

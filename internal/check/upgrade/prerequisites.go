@@ -1,9 +1,7 @@
 package upgrade
 
 import (
-	"context"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -11,32 +9,14 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/disk"
 	"quorate.dev/quorate/internal/util/finding"
-	"quorate.dev/quorate/internal/util/lists"
 )
 
-const (
-	// oldestEtcd is the minimum etcd version that kubeadm requires since 1.31.
-	oldestEtcd = "3.5.24"
-	// roomPerMinor is the disk space for one minor version's binaries and images, which stay on the hosts.
-	roomPerMinor = 1 << 30
-)
-
-// oldestContainerd is the oldest containerd version that its project recommends for each Kubernetes minor version.
-var oldestContainerd = map[int]string{35: "1.7.28", 36: "2.2.0", 37: "2.3.0"}
+// roomPerMinor is the disk space for one minor version's binaries and images, which stay on the hosts.
+const roomPerMinor = 1 << 30
 
 // prerequisites checks what the new version depends on: the etcd version and free disk space.
 func (l *checker) prerequisites() {
-	const unpin = "remove etcd from artifacts.versions to upgrade it too"
-	isPod := slices.ContainsFunc(l.ob.Goal.IDs(), func(id model.HostID) bool { return l.ob.Goal.Want.Hosts[id].Components[model.Etcd].Pod })
-	switch {
-	case len(l.ob.Versions(model.Etcd)) == 0:
-	case isPod && release.Minor(l.To) >= 36 && release.Minor(l.etcd) < 6:
-		l.note(finding.Error, "etcd", unpin, "the cluster file pins etcd to %s, which lacks flags that kubeadm %s sets, so no member could be "+
-			"added or replaced", l.etcd, release.Series(l.To))
-	case release.Minor(l.To) > 30 && release.Compare(l.etcd, oldestEtcd) < 0:
-		l.note(finding.Warning, "etcd", unpin, "the cluster file pins etcd to %s, but kubeadm %s requires at least %s", l.etcd,
-			release.Series(l.To), oldestEtcd)
-	}
+	l.etcdVersion()
 	if len(l.From) == 0 {
 		return
 	}
@@ -55,37 +35,6 @@ func (l *checker) prerequisites() {
 	}
 }
 
-// runtimes finds containerd installations that are too old and that quorate does not upgrade.
-func (l *checker) runtimes(ctx context.Context, on model.HostID) error {
-	oldest := oldestContainerd[release.Minor(l.To)]
-	if oldest == "" {
-		return nil
-	}
-	nodes, err := list[corev1.Node](ctx, l, on, "/api/v1/nodes")
-	var old []string
-	for _, n := range nodes {
-		version, is := strings.CutPrefix(n.Status.NodeInfo.ContainerRuntimeVersion, "containerd://")
-		version, _, _ = strings.Cut(version, "~") // strip Debian's suffix
-		if s := l.ob.Goal.Host(model.HostID(n.Name)).Services[model.Containerd]; is && s != nil && s.Version == "" &&
-			release.Series(version) != "" && release.Compare(version, oldest) < 0 {
-			old = append(old, n.Name+" ("+version+")")
-		}
-	}
-	if len(old) > 0 {
-		l.note(finding.Warning, "runtimes", "upgrade containerd manually: quorate does not upgrade a runtime that it did not install",
-			"containerd recommends %s or newer for Kubernetes %s; these nodes run an older version: %s", oldest, release.Series(l.To), some(old))
-	}
-	return err
-}
-
-// docker finds the nodes that cannot be upgraded because of their container runtime.
-func (l *checker) docker() {
-	if ids := lists.Where(l.ob.OnDocker(), func(id model.HostID) bool { return l.ob.Goal.Hosts[id] != nil }); len(ids) > 0 {
-		l.note(finding.Error, "runtimes", "first migrate them to containerd, or replace them with new nodes",
-			"quorate cannot import images into Docker (cri-dockerd), which these nodes use: %s", model.Join(ids, ", "))
-	}
-}
-
 // volumes finds pods with gitRepo volumes, which the new kubelets would not start.
 func (l *checker) volumes(pods []corev1.Pod) {
 	var names []string
@@ -94,8 +43,40 @@ func (l *checker) volumes(pods []corev1.Pod) {
 			names = append(names, p.Namespace+"/"+p.Name)
 		}
 	}
-	if len(names) > 0 && release.Minor(l.To) >= 33 {
-		l.note(finding.Error, "volumes", "clone the repository in an init container instead",
+	if len(names) > 0 && release.NoGitRepoVolumes.In(l.To) {
+		l.before(release.NoGitRepoVolumes).note(finding.Error, "volumes", "clone the repository in an init container instead",
 			"gitRepo volumes are disabled since 1.33 and removed in 1.36; these pods use one: %s", some(names))
+	}
+}
+
+// etcdVersion checks the version that etcd will have after the upgrade.
+func (l *checker) etcdVersion() {
+	version, fix := l.etcd, "remove etcd from artifacts.versions to upgrade it too"
+	managed := len(l.etcdVersions()) > 0
+	if l.ob.Have.Origins.EtcdUnmanaged() {
+		fix = "upgrade etcd manually"
+	} else if l.ob.Have.Origins.Cloned(model.Etcd) {
+		fix = "set artifacts.versions.etcd to " + release.Newest("etcd", release.EtcdForKubeadm.Version) + " or newer"
+	}
+	for _, is := range l.ob.Etcd.Status {
+		if !managed && is.Version != "" && release.Compare(is.Version, version) < 0 {
+			version = is.Version
+		}
+	}
+	for _, m := range release.EtcdRequired {
+		if l.old() && m.Unmet(l.To, version) {
+			l.before(m.Since).note(finding.Error, "etcd", fix, "etcd would stay at %s, which is too old for Kubernetes %s", version, m.Since)
+			return
+		}
+	}
+	isPod := slices.ContainsFunc(l.ob.Goal.IDs(), func(id model.HostID) bool { return l.ob.Goal.Want.Hosts[id].Components[model.Etcd].Pod })
+	switch {
+	case !managed:
+	case isPod && release.EtcdForManifests.Unmet(l.To, version):
+		l.before(release.EtcdForManifests.Since).note(finding.Error, "etcd", fix, "the cluster file pins etcd to %s, which lacks flags that "+
+			"kubeadm %s sets, so no member could be added or replaced", version, release.Series(l.To))
+	case release.EtcdForKubeadm.Unmet(l.To, version):
+		l.before(release.EtcdForKubeadm.Since).note(finding.Warning, "etcd", fix,
+			"the cluster file pins etcd to %s, but kubeadm %s requires at least %s", version, release.Series(l.To), release.EtcdForKubeadm.Version)
 	}
 }

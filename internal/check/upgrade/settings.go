@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // settings finds flags and feature gates in the cluster file that would keep a component's new version from starting.
@@ -28,6 +29,9 @@ func (l *checker) settings() {
 	}
 	l.configuration(l.key("spec.kubeletConfiguration"), file.Spec.KubeletConfiguration)
 	l.configuration(l.key("spec.kubeProxyConfiguration"), file.Spec.KubeProxyConfiguration)
+	if file.Spec.Adopted == nil {
+		l.proxyMode(file.Spec.Network.ProxyMode)
+	}
 }
 
 // place describes where a named setting is defined.
@@ -60,29 +64,63 @@ func listedName(item string) string {
 }
 
 func (l *checker) flags(at place, binary string, args map[string]spec.Values, known []string) {
-	to := l.To
-	if binary == "etcd" {
-		to = l.etcd
-	}
 	for _, flag := range slices.Sorted(maps.Keys(args)) {
-		if len(args[flag]) > 0 && (release.Lost(binary, to, flag) || len(known) > 0 && !slices.Contains(known, flag)) {
-			l.note(finding.Error, "flags", "remove it from "+at(flag), "%s %s has no flag --%s", binary, to, flag)
+		unknown := len(known) > 0 && !slices.Contains(known, flag)
+		t, version := l.firstWith(binary, func(v string) bool { return release.Lost(binary, v, flag) || unknown && (v == l.To || v == l.etcd) })
+		if len(args[flag]) > 0 && version != "" {
+			t.under("these flags are no longer accepted", binary+" --"+flag).
+				note(finding.Error, "flags", "remove it from "+at(flag), "%s %s has no flag --%s", binary, version, flag)
 		}
-		if of, names := nameLists[binary+" "+flag]; names {
-			for item := range strings.SplitSeq(strings.Join(args[flag], ","), ",") {
-				if name := listedName(item); release.Dropped(of.kind, name, to) {
-					l.note(finding.Error, "flags", "remove it from "+flag+" in "+at(flag), "%s %s has no %s %s", binary, to, of.noun, name)
-				}
-			}
+		for item := range strings.SplitSeq(strings.Join(args[flag], ","), ",") {
+			l.value(at, binary, flag, item)
 		}
-	}
-	for setting := range strings.SplitSeq(strings.Join(args["feature-gates"], ","), ",") {
-		name, value, _ := strings.Cut(setting, "=")
-		l.gate(at, "feature-gates", strings.TrimPrefix(strings.TrimSpace(name), "kube:"), strings.TrimSpace(value))
 	}
 }
 
+// value checks a flag's value, or one item of it.
+func (l *checker) value(at place, binary, flag, item string) {
+	if of, names := nameLists[binary+" "+flag]; names {
+		name := listedName(item)
+		if t, version := l.firstWith(binary, func(v string) bool { return release.Dropped(of.kind, name, v) }); version != "" {
+			fix := "remove it from " + flag + " in " + at(flag)
+			if name == "PodSecurityPolicy" {
+				fix = "migrate to Pod Security Admission, then " + fix
+			}
+			t.note(finding.Error, "flags", fix, "%s %s has no %s %s", binary, version, of.noun, name)
+		}
+	}
+	switch flag {
+	case "feature-gates":
+		name, value, _ := strings.Cut(item, "=")
+		l.gate(at, flag, strings.TrimPrefix(strings.TrimSpace(name), "kube:"), strings.TrimSpace(value))
+	case "proxy-mode":
+		l.proxyMode(item)
+	case "cloud-provider":
+		if ends := release.InTreeClouds[item]; l.crosses(ends) {
+			l.before(ends).under("this in-tree cloud provider is no longer available", item).note(finding.Error, "flags",
+				"deploy its cloud-controller-manager, and set cloud-provider to external in "+at(flag),
+				"the in-tree cloud provider %s is not available in %s", item, ends)
+		}
+	}
+}
+
+// TooNew finds flags that are known to be newer than the version of a cluster file, which may have been written for a later one.
+func TooNew(file *spec.Cluster, place func(path string) string) Report {
+	l, version := checker{Sources: Sources{Place: place}}, file.Spec.Kubernetes.Version
+	for _, name := range lists.Without(slices.Sorted(maps.Keys(file.Spec.Components)), []string{"etcd"}) {
+		args := file.Spec.Components[name].ExtraArgs
+		for _, flag := range slices.Sorted(maps.Keys(args)) {
+			if len(args[flag]) > 0 && release.NotYet(name, version, flag) {
+				l.note(finding.Error, "flags", "until the cluster is upgraded, remove it from "+l.key("spec.components."+name+".extraArgs")(flag),
+					"%s %s does not have the flag --%s yet", name, version, flag)
+			}
+		}
+	}
+	return l.Report
+}
+
 func (l *checker) configuration(at place, fields map[string]any) {
+	l.proxyMode(fields["mode"])
 	set, _ := fields["featureGates"].(map[string]any)
 	for _, name := range slices.Sorted(maps.Keys(set)) {
 		l.gate(at, "featureGates", name, fmt.Sprint(set[name]))
@@ -90,13 +128,18 @@ func (l *checker) configuration(at place, fields map[string]any) {
 }
 
 func (l *checker) gate(at place, list, name, value string) {
-	state := release.Gate(l.To, name)
-	switch on, _ := strconv.ParseBool(value); {
-	case state == "":
+	on, _ := strconv.ParseBool(value)
+	t, version := l.firstWith("", func(v string) bool {
+		state := release.Gate(v, name)
+		return state != "" && state != strconv.FormatBool(on)
+	})
+	t = t.under("these feature gates are removed or locked", name)
+	switch state := release.Gate(version, name); {
+	case version == "":
 	case state == release.Gone:
-		l.note(finding.Error, "gates", "remove it from "+list+" in "+at(list), "%s has no feature gate %s", l.To, name)
-	case state != strconv.FormatBool(on):
-		l.note(finding.Error, "gates", "remove it from "+list+" in "+at(list), "%s has the feature gate %s locked to %s", l.To, name, state)
+		t.note(finding.Error, "gates", "remove it from "+list+" in "+at(list), "%s has no feature gate %s", version, name)
+	default:
+		t.note(finding.Error, "gates", "remove it from "+list+" in "+at(list), "%s has the feature gate %s locked to %s", version, name, state)
 	}
 }
 

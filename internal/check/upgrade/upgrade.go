@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -23,6 +24,10 @@ type Report struct {
 	From     []string `json:"from"` // the versions of the API servers
 	To       string   `json:"to"`
 	Findings Findings `json:"findings"`
+	Route    []Stage  `json:"route,omitempty"`
+
+	timings map[string]timing // by the text of a finding
+	routeTo string            // where Route ends
 }
 
 // Findings concern the whole cluster.
@@ -54,44 +59,70 @@ type Sources struct {
 type checker struct {
 	Report
 	Sources
-	etcd string // the target etcd version
-	ob   *observe.Observation
+	etcd     string // the target etcd version
+	ob       *observe.Observation
+	targets  []release.Target
+	explains bool // the report gets a route
 }
 
-// Run checks whether a cluster can be upgraded to a version.
+// Run checks whether a cluster can be upgraded to a version. The report of an old cluster has the route.
 func Run(ctx context.Context, ob *observe.Observation, to release.Target, from Sources) Report {
-	l := checker{Report{From: ob.Versions(model.APIServer), To: to.Kubernetes}, from, to.Etcd, ob}
+	return run(ctx, ob, to, from, false)
+}
+
+// Explain is like Run, with the route for any cluster.
+func Explain(ctx context.Context, ob *observe.Observation, to release.Target, from Sources) Report {
+	return run(ctx, ob, to, from, true)
+}
+
+func run(ctx context.Context, ob *observe.Observation, to release.Target, from Sources, explain bool) Report {
+	l := checker{Report: Report{From: ob.Versions(model.APIServer), To: to.Kubernetes}, Sources: from, etcd: to.Etcd, ob: ob}
+	l.targets, l.explains = l.path(), explain || l.old()
 	l.versions()
+	l.systems()
 	l.settings()
 	l.hostSettings()
 	l.prerequisites()
-	l.docker()
+	l.warnIfFailed("runtimes", l.runtimes(ctx))
 	l.overrides()
 	l.health()
 	l.members(ctx)
 	l.disks(ctx)
+	if l.old() {
+		l.membership()
+	}
 	l.Findings = append(l.Findings, pulls(ctx, ob, l.To, l.On)...)
 	if serving := ob.Have.Serving(); len(serving) > 0 {
-		l.warnIfFailed("drains", l.drains(ctx, serving[0]))
-		l.warnIfFailed("runtimes", l.runtimes(ctx, serving[0]))
-		if ob.Have.Origins.AdoptedKubeadm() { // its add-ons are edited rather than rendered
-			l.warnIfFailed("gates", l.adoptedProxy(ctx, serving[0]))
-			l.warnIfFailed("coredns", l.adoptedDNS(ctx, serving[0]))
-		}
-		if len(l.From) > 0 && release.Minor(l.From[0]) != release.Minor(l.To) {
-			errUnstable := l.unstable(ctx, serving[0])
-			errDefinitions := l.definitions(ctx, serving[0]) // its findings count even if the other check could not run
-			l.warnIfFailed("objects", cmp.Or(errUnstable, errDefinitions))
-			l.warnIfFailed("agents", l.agents(ctx, serving[0]))
-		}
-		l.warnIfFailed("webhooks", l.webhooks(ctx, serving[0]))
+		l.contents(ctx, serving[0])
 		for _, id := range serving {
 			l.warnIfFailed("apis", l.deprecated(ctx, id))
 		}
 	}
 	l.warnIfFailed("nodes", ob.API.Err)
-	finding.List(l.Findings).Sort()
+	if finding.List(l.Findings).Sort(); l.explains {
+		l.Route, l.routeTo = l.route(), l.To
+	}
+	if why := feature.UpgradeFrom.VersionRefusal(l.running()); why != "" && len(l.Route) > 0 { // the route has a stage for this
+		l.Findings = slices.Insert(l.Findings, 0, finding.Finding{Level: finding.Error, Check: "version", Problem: why,
+			Fix: "upgrade manually to " + release.Upgrades.String() + " first"})
+	}
 	return l.Report
+}
+
+// contents checks the cluster's objects.
+func (l *checker) contents(ctx context.Context, on model.HostID) {
+	l.warnIfFailed("drains", l.drains(ctx, on))
+	if l.ob.Have.Origins.AdoptedKubeadm() { // its add-ons are edited rather than rendered
+		l.warnIfFailed("gates", l.adoptedProxy(ctx, on))
+		l.warnIfFailed("coredns", l.adoptedDNS(ctx, on))
+	}
+	if len(l.From) > 0 && release.Minor(l.From[0]) != release.Minor(l.To) {
+		l.warnIfFailed("objects", cmp.Or(l.unstable(ctx, on), l.definitions(ctx, on), l.policies(ctx, on)))
+		l.warnIfFailed("agents", l.agents(ctx, on))
+		l.warnIfFailed("master", l.master(ctx, on))
+		l.warnIfFailed("volumes", l.inTreeVolumes(ctx, on))
+	}
+	l.warnIfFailed("webhooks", l.webhooks(ctx, on))
 }
 
 // Begins reports whether the desired Kubernetes version is newer than that of every API server, or the desired etcd minor version newer
@@ -122,8 +153,21 @@ func some(names []string) string {
 	return lists.Abridge(names, ", ", 10)
 }
 
+// WithRouteOf adds the route of a report for a later version.
+func (r Report) WithRouteOf(later Report) Report {
+	r.Route, r.routeTo = later.Route, later.To
+	return r
+}
+
 // Text renders the report.
 func (r Report) Text() string {
-	return fmt.Sprintf("Kubernetes %s to %s\n%s", cmp.Or(plain.Line(strings.Join(r.From, ", ")), "(version unknown)"), r.To,
-		finding.Text(r.Findings))
+	head := fmt.Sprintf("Kubernetes %s to %s\n", cmp.Or(plain.Line(strings.Join(r.From, ", ")), "(version unknown)"), r.To)
+	if len(r.Route) == 0 {
+		return head + finding.Text(r.Findings)
+	}
+	if r.routeTo != r.To {
+		head += fmt.Sprintf("%s\nThis version is no longer maintained. The route to %s:\n", finding.Text(r.Findings), r.routeTo)
+	}
+	return head + routeText(r.Route) + fmt.Sprintf("With kubernetes.version: %s in the file, `quorate apply` goes as far as the "+
+		"errors allow.\n", r.routeTo)
 }

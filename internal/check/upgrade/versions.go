@@ -26,22 +26,27 @@ func (l *checker) versions() {
 			l.note(finding.Error, "version", "after a manual change, put the running versions in the cluster file", "%s", why)
 		}
 	}
-	var old, others []string
-	skew := release.KubeletSkew(to)
-	for id, n := range l.ob.API.Nodes {
-		meets := to
+	var others []string
+	var old lists.Groups[int, string] // by the first minor version for which they are too old
+	for _, id := range slices.Sorted(maps.Keys(l.ob.API.Nodes)) {
+		n, meets := l.ob.API.Nodes[id], to
 		if l.ob.Goal.Hosts[id] != nil && len(l.From) > 0 { // it is upgraded in time for the later versions
 			meets = min(to, release.Minor(l.From[0])+1)
 		}
-		if is := release.Minor(n.Version); is > 0 && is < meets-release.KubeletSkew(meets) {
-			old, skew = append(old, n.Name+" ("+n.Version+")"), min(skew, release.KubeletSkew(meets))
+		is := release.Minor(n.Version)
+		limit := max(is, min(meets, int(l.first())))
+		for limit-release.KubeletSkew(limit) <= is {
+			limit++
+		}
+		if is > 0 && limit <= meets {
+			old.Add(limit, n.Name+" ("+n.Version+")")
 		} else if l.ob.Goal.Hosts[id] == nil && n.Version != l.To {
 			others = append(others, n.Name)
 		}
 	}
-	if len(old) > 0 {
-		l.note(finding.Error, "nodes", "upgrade or remove these nodes first", "kubelets would be more than %d minor versions behind: %s",
-			skew, some(old))
+	for limit, names := range old.All() {
+		l.before(release.Since(limit)).note(finding.Error, "nodes", "upgrade or remove these nodes first",
+			"kubelets would be more than %d minor versions behind: %s", release.KubeletSkew(limit), some(names))
 	}
 	if len(others) > 0 {
 		l.note(finding.Warning, "nodes", "upgrade these nodes manually afterwards",

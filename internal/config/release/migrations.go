@@ -44,7 +44,7 @@ func Migrated(program, flag, value string) bool {
 // NotYet reports whether only later versions of a component have a flag.
 func NotYet(program, version, flag string) bool {
 	has := FlagTypes(program, version)
-	return len(has) > 0 && has[flag] == "" && FlagTypes(program, "")[flag] != ""
+	return !addedFlags[flag].In(version) || len(has) > 0 && has[flag] == "" && FlagTypes(program, "")[flag] != ""
 }
 
 // When upgrades convert kubeadm's stored configuration. Each is later than the first kubeadm that reads the new form, because a rollback

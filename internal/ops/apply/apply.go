@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/check/podnetwork"
 	"quorate.dev/quorate/internal/check/upgrade"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/engine"
@@ -48,18 +49,25 @@ type Change struct {
 
 	op       Operation
 	plan     plan.Plan
-	etcd     string // the version that the cluster file asks for
-	watchDNS bool   // a host has a resolv.conf that may crash CoreDNS
+	to       artifact.Versions // those of the cluster file
+	before   release.Since     // the minor version before which the upgrade stops, or 0
+	watchDNS bool              // a host has a resolv.conf that may crash CoreDNS
 }
 
 // Plan observes the cluster, and plans and checks the steps that make it match the cluster file.
 func (o Operation) Plan(ctx context.Context) (*Change, error) {
-	ob, err := o.Engine.Observe(ctx)
+	ob, err := o.Engine.ObserveForUpgrade(ctx)
 	if err != nil {
 		return nil, err
 	}
-	versions := ob.Goal.Artifacts.Versions
-	targets, first, err := o.Engine.Targets(ctx, ob)
+	c := &Change{op: o, to: ob.Goal.Artifacts.Versions}
+	var report upgrade.Report
+	mayStop := engine.Behind(ob) && release.Upgrades.In(engine.Running(ob).Kubernetes) && !release.TooNew(c.to.Kubernetes)
+	if mayStop {
+		report = o.CheckUpgrade(ctx, ob, c.to)
+		c.before = report.FirstBlocked(o.overrides(), engine.Resumes(ob))
+	}
+	targets, first, err := o.Engine.Targets(ctx, ob, c.before)
 	if err != nil {
 		return nil, err
 	}
@@ -67,8 +75,14 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 	if p.Notes = append(p.Notes, first.Notes()...); len(p.Stages) > 0 {
 		p.Notes = append(p.Notes, first.ChangeNotes()...)
 	}
-	c := o.Check(ctx, first, p, versions)
-	c.Targets, c.Unverified = targets, podnetwork.Pending(first, podnetwork.Nodes(first))
+	p.Blocked = append(p.Blocked, overridden(first, p)...)
+	if c.Seen, c.Targets, c.plan = first, targets, p; mayStop {
+		c.explainStop(report)
+	} else {
+		o.holdUpgrade(ctx, first, &c.plan, c.to)
+	}
+	c.checkNodes(ctx)
+	c.Unverified = podnetwork.Pending(first, podnetwork.Nodes(first))
 	if len(c.Unverified) > 0 && len(c.plan.Blocked) == 0 {
 		c.plan.Notes = append(c.plan.Notes, "the pod network is not verified yet on "+model.Join(c.Unverified, ", "))
 	}
@@ -79,12 +93,19 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 func (o Operation) Check(ctx context.Context, ob *observe.Observation, p plan.Plan, to artifact.Versions) *Change {
 	p.Blocked = append(p.Blocked, overridden(ob, p)...)
 	o.holdUpgrade(ctx, ob, &p, to)
+	c := &Change{Seen: ob, op: o, plan: p, to: to}
+	c.checkNodes(ctx)
+	return c
+}
+
+// checkNodes checks the plan's drains and its new hosts.
+func (c *Change) checkNodes(ctx context.Context) {
+	o, p := c.op, &c.plan
 	if len(p.Blocked) == 0 && len(p.Stages) > 0 {
-		upgrade.PlannedDrains(ctx, ob, &p, o.sources(ob), o.Engine.ForceDrain)
+		upgrade.PlannedDrains(ctx, c.Seen, p, o.sources(c.Seen), o.Engine.ForceDrain)
 	}
-	r, warnings := o.Preflight(ob).Before(ctx, &p, o.IgnoreHostChecks, o.MeasureDisks)
-	return &Change{Seen: ob, Warnings: warnings, op: o, plan: p, etcd: to.Etcd,
-		watchDNS: slices.ContainsFunc(r.Findings, func(f finding.Finding) bool { return f.Check == "resolv" })}
+	r, warnings := o.Preflight(c.Seen).Before(ctx, p, o.IgnoreHostChecks, o.MeasureDisks)
+	c.Warnings, c.watchDNS = warnings, slices.ContainsFunc(r.Findings, func(f finding.Finding) bool { return f.Check == "resolv" })
 }
 
 // Recover plans a recovery of etcd, whose outage is always accepted. A restore onto new hosts also runs the preflight checks, and
@@ -135,11 +156,11 @@ func (c *Change) Apply(ctx context.Context, command string, end func(context.Con
 	if err := c.Refusal(); err != nil {
 		return end(ctx, err)
 	}
-	locked, release, err := c.op.Engine.Lock(ctx, command)
+	locked, unlock, err := c.op.Engine.Lock(ctx, command)
 	if err != nil {
 		return end(ctx, err)
 	}
-	defer release()
+	defer unlock()
 	steps := func() error { return c.applyTargets(locked) }
 	change := steps
 	if c.recovers() {
@@ -148,7 +169,10 @@ func (c *Change) Apply(ctx context.Context, command string, end func(context.Con
 	if len(c.Targets)+len(c.Unverified) == 0 {
 		return end(locked, change())
 	}
-	return end(locked, c.verified(locked, change))
+	if err = c.verified(locked, change); err == nil && c.before != 0 {
+		err = c.stopped(locked, c.op.Engine.LastObserved())
+	}
+	return end(locked, err)
 }
 
 func (c *Change) applyTargets(ctx context.Context) error {
@@ -171,12 +195,11 @@ func (c *Change) applyTargets(ctx context.Context) error {
 	return err
 }
 
-// checkTarget runs the pre-upgrade checks again before a later target. An intermediate one holds etcd back, which the checks would take
-// for the user's choice.
+// checkTarget runs the pre-upgrade checks again before a later target. What affects only the targets after it does not block it.
 func (c *Change) checkTarget(ctx context.Context, ob *observe.Observation, p *plan.Plan) {
-	to := ob.Goal.Artifacts.Versions
-	to.Etcd = c.etcd
-	c.op.holdUpgrade(ctx, ob, p, to)
+	if upgrade.Due(ob, *p) {
+		c.op.CheckUpgrade(ctx, ob, c.to).UpTo(ob.Goal.Artifacts.Versions.Next().Kubernetes).Hold(p, c.op.overrides())
+	}
 }
 
 // Empty reports whether there is nothing to change and nothing to verify.

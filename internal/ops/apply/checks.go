@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
@@ -59,6 +60,24 @@ func (o Operation) sources(ob *observe.Observation) upgrade.Sources {
 // holdUpgrade adds the findings of the pre-upgrade checks to a plan that starts an upgrade.
 func (o Operation) holdUpgrade(ctx context.Context, ob *observe.Observation, p *plan.Plan, to artifact.Versions) {
 	if upgrade.Due(ob, *p) {
-		o.CheckUpgrade(ctx, ob, to).Hold(p, o.IgnoreUpgradeChecks, o.Engine.ForceDrain)
+		o.CheckUpgrade(ctx, ob, to).Hold(p, o.overrides())
 	}
+}
+
+// Advise is like CheckUpgrade. If the version was not chosen on the command line, is no upgrade and is no longer maintained, the report has
+// the route to the oldest maintained one. For a recent cluster, that does not affect the findings.
+func (o Operation) Advise(ctx context.Context, ob *observe.Observation, v artifact.Versions, chosen bool) (upgrade.Report, error) {
+	running, maintained := engine.Running(ob).Kubernetes, release.OldestMaintained()
+	if chosen || release.Compare(v.Kubernetes, running) > 0 || release.Minor(running) >= release.Minor(maintained) {
+		return o.CheckUpgrade(ctx, ob, v), nil
+	}
+	to, err := artifact.Resolve(maintained, ob.Goal.File.Spec.VersionOverrides(maintained))
+	if err != nil {
+		return upgrade.Report{}, err
+	}
+	route := upgrade.Explain(ctx, ob, release.Target{Kubernetes: to.Kubernetes, Etcd: to.Etcd}, o.sources(ob))
+	if release.Recent.In(running) {
+		return o.CheckUpgrade(ctx, ob, v).WithRouteOf(route), nil
+	}
+	return route, nil
 }

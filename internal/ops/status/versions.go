@@ -110,3 +110,11 @@ func (s Status) differing() (rows [][]string) {
 	}
 	return rows
 }
+
+// AwaitsUpgrade completes the status of a cluster that was assessed at its running versions. ob compares it with the file's.
+func (s *Status) AwaitsUpgrade(ob *observe.Observation) {
+	running := s.Kubernetes
+	s.Kubernetes = ob.Goal.File.Spec.Kubernetes.Version
+	s.versions(ob)
+	s.note("the upgrade from Kubernetes %s to %s is pending; `quorate doctor upgrade` shows whether anything blocks it", running, s.Kubernetes)
+}

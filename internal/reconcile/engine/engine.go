@@ -43,6 +43,9 @@ type Engine struct {
 	id       atomic.Pointer[string]
 	last     atomic.Pointer[observe.Observation]
 	mu       sync.Mutex
+
+	keep    func(*spec.Cluster, goal.Artifacts) // see KeepVersions
+	written *Target                             // the goal that KeepVersions has replaced
 }
 
 // observer is the source of observations: real hosts, or a simulation.
@@ -99,6 +102,9 @@ func (e *Engine) identify(ob *observe.Observation) {
 func (e *Engine) Observe(ctx context.Context) (*observe.Observation, error) {
 	start := time.Now()
 	ob, err := e.eyes.Observe(ctx)
+	if err == nil && e.keep != nil {
+		ob, err = e.keepVersions(ctx, ob)
+	}
 	if err == nil {
 		e.identify(ob)
 		e.last.Store(ob)

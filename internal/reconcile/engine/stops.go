@@ -20,6 +20,7 @@ import (
 type Target struct {
 	release.Target
 	Last      bool   // it has the versions of the file
+	held      bool   // the upgrade was planned to stop here
 	following string // the next target's version of Kubernetes
 	File      *spec.Cluster
 	Artifacts goal.Artifacts
@@ -35,14 +36,21 @@ func (e *Engine) aim(s Target) {
 
 // Targets plans the upgrade path from the observed versions to the file's, and aims the engine at the first
 // target, for which it returns the observation. Usually there is only one. The list stops at a target that
-// cannot be completed.
-func (e *Engine) Targets(ctx context.Context, ob *observe.Observation) (stops []Target, first *observe.Observation, err error) {
+// cannot be completed, and before the given minor version unless that is 0.
+func (e *Engine) Targets(ctx context.Context, ob *observe.Observation,
+	before release.Since) (stops []Target, first *observe.Observation, err error) {
 	last := Target{File: ob.Goal.File, Artifacts: ob.Goal.Artifacts}
 	upgradePath := upgradePath(ob)
+	if before != 0 {
+		upgradePath = pathBefore(ob, before)
+	}
 	for i, at := range upgradePath {
-		s := last
-		if s.Target, s.Last = at, i == len(upgradePath)-1; !s.Last {
-			s.File, s.following = last.File.At(at), upgradePath[i+1].Kubernetes
+		s, ends := last, i == len(upgradePath)-1
+		if !ends { // otherwise, no kubelet may skip this version
+			s.following = upgradePath[i+1].Kubernetes
+		}
+		if s.Target, s.Last, s.held = at, ends && before == 0, ends && before != 0; !s.Last {
+			s.File = last.File.At(at)
 			if s.Artifacts.Versions, err = artifact.Resolve(at.Kubernetes, s.File.Spec.Artifacts.Versions); err != nil {
 				return nil, nil, err
 			}
@@ -52,9 +60,12 @@ func (e *Engine) Targets(ctx context.Context, ob *observe.Observation) (stops []
 			s.Etcd = ""
 		}
 		if e.aim(s); len(upgradePath) > 1 {
-			if ob, err = e.eyes.QueryServers(ctx); err != nil {
-				return nil, nil, err
-			}
+			ob, err = e.eyes.QueryServers(ctx)
+		} else if s.held { // the hosts were probed for the files of another version
+			ob, err = e.eyes.Observe(ctx)
+		}
+		if err != nil {
+			return nil, nil, err
 		}
 		have := ob.Have
 		if len(stops) == 0 {
@@ -64,7 +75,7 @@ func (e *Engine) Targets(ctx context.Context, ob *observe.Observation) (stops []
 		}
 		s.Plan = plan.Make(have, ob.Goal.Want, e.rules)
 		s.Plan.Blocked = append(s.Plan.Blocked, e.unable(ctx, ob, s.Plan)...)
-		if !s.Plan.Empty() || s.Last {
+		if !s.Plan.Empty() || ends {
 			stops = append(stops, s)
 		}
 		if len(s.Plan.Blocked)+len(s.Plan.Deferred) > 0 {
@@ -94,7 +105,7 @@ func (e *Engine) ApplyTargets(ctx context.Context, stops []Target, check func(*o
 			return err
 		}
 	}
-	if last := stops[len(stops)-1]; !last.Last {
+	if last := stops[len(stops)-1]; !last.Last && !last.held {
 		return fmt.Errorf("the cluster is now at %s, where the plan ended; apply again to continue to the versions in the file", last)
 	}
 	return nil
@@ -103,8 +114,7 @@ func (e *Engine) ApplyTargets(ctx context.Context, stops []Target, check func(*o
 // upgradePath returns the upgrade path. It starts with the API servers' current version if some component is still on an older minor
 // version.
 func upgradePath(ob *observe.Observation) []release.Target {
-	newest := func(v model.Component) string { return slices.MaxFunc(append(ob.Versions(v), ""), release.Compare) }
-	from, to := release.Target{Kubernetes: newest(model.APIServer), Etcd: newest(model.Etcd)}, ob.Goal.Artifacts.Versions
+	from, to := Running(ob), ob.Goal.Artifacts.Versions
 	upgradePath := release.Path(from, release.Target{Kubernetes: to.Kubernetes, Etcd: to.Etcd}, ob.Goal.File.Spec.Upgrade.Through)
 	at := release.Minor(from.Kubernetes)
 	if to.Ahead != "" && at > 0 && at < release.Minor(to.Kubernetes) { // reach the emulated version first
@@ -127,7 +137,7 @@ func upgradePath(ob *observe.Observation) []release.Target {
 func CombinedPlan(stops []Target) plan.Plan {
 	last := stops[len(stops)-1]
 	p := last.Plan
-	if !last.Last {
+	if !last.Last && !last.held {
 		p.Notes = []string{fmt.Sprintf("this plan ends at the intermediate version %s; the upgrade to the versions in the file continues once "+
 			"that is complete", last)}
 	}
