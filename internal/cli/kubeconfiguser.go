@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
@@ -111,6 +112,9 @@ func (o userOptions) certificate(cmd *cobra.Command, name string, ob *observe.Ob
 	if slices.Contains(o.groups, pki.MastersGroup) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s bypasses RBAC: this user's access cannot be restricted until the certificate expires\n",
 			pki.MastersGroup)
+		return pki.UserClient(*ob.Shared, name, o.groups, o.life, time.Now())
+	}
+	if !release.CSRExpiration.In(ob.Goal.File.Spec.Kubernetes.Version) { // the CSR API would ignore the lifetime
 		return pki.UserClient(*ob.Shared, name, o.groups, o.life, time.Now())
 	}
 	request, key, err := pki.UserRequest(name, o.groups)

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/backup/history"
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
 	"quorate.dev/quorate/internal/ops/undo"
@@ -59,6 +60,9 @@ If it is interrupted, run it again. With --dry-run, it exits with 2 if there is 
 			pinTime(cmd, options.At)
 		}
 		return past.with(cmd, t, args, func(s *session, job *undo.Job) error {
+			if why := feature.Undo.VersionRefusal(s.file.Spec.Kubernetes.Version); why != "" {
+				return errors.New(why)
+			}
 			job.Options = options
 			job.Command = command(cmd, "undo "+strings.Join(args, " ")) + repeatedFlags(cmd, "at")
 			for _, typed := range include {

@@ -31,9 +31,14 @@ type KeyCheck struct {
 	Decrypted string // the etcd key of a value that was decrypted; a Secret's, if possible
 	Untried   string // that of an encrypted value that could not be tried, such as one that needs a KMS
 	tried     map[string]bool
+	otherCA   bool // that mismatch was reported
 }
 
-const rootCAKey = "/configmaps/kube-system/kube-root-ca.crt"
+// Where the controller manager publishes the CA. Old clusters have only the Secret.
+const (
+	rootCAKey = "/configmaps/kube-system/kube-root-ca.crt"
+	tokenKey  = "/secrets/kube-system/default-token-"
+)
 
 // Visit checks one value. Its error is a MismatchError.
 func (c *KeyCheck) Visit(kv *mvccpb.KeyValue) error {
@@ -41,7 +46,8 @@ func (c *KeyCheck) Visit(kv *mvccpb.KeyValue) error {
 	firstSecret := strings.Contains(key, "/secrets/") && !strings.Contains(c.Decrypted, "/secrets/")
 	switch {
 	case name == "":
-		if strings.HasSuffix(key, rootCAKey) && !trusts(kv.Value, c.CAs) {
+		if !c.otherCA && (strings.HasSuffix(key, rootCAKey) || strings.Contains(key, tokenKey)) && !trusts(kv.Value, c.CAs) {
+			c.otherCA = true
 			return MismatchError{kv.ModRevision, "it belongs to another cluster than the keys: its CA certificate differs"}
 		}
 	case c.Encryption == nil || strings.HasSuffix(name, " of kms"):
@@ -61,11 +67,11 @@ func (c *KeyCheck) Visit(kv *mvccpb.KeyValue) error {
 	return nil
 }
 
-// trusts reports whether a stored ConfigMap has a certificate with the public key of one of the CAs. The certificate itself may have
+// trusts reports whether a stored object has a certificate with the public key of one of the CAs. The certificate itself may have
 // been renewed since.
-func trusts(configMap, cas []byte) bool {
+func trusts(object, cas []byte) bool {
 	const begin, end = "-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----"
-	known, stored := pki.Certificates(cas), bytes.Split(configMap, []byte(begin))[1:]
+	known, stored := pki.Certificates(cas), bytes.Split(object, []byte(begin))[1:]
 	for _, rest := range stored {
 		body, _, _ := bytes.Cut(rest, []byte(end))
 		cert, err := pki.First([]byte(begin + string(body) + end + "\n"))

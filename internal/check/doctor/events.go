@@ -54,6 +54,6 @@ func (r Report) allPassed() string {
 	if len(r.Events) == 0 {
 		return text
 	}
-	return text + "If something still fails, start with the latest Warning events (kubectl events -A --types=Warning):\n  " +
+	return text + "If something still fails, start with the latest Warning events (kubectl get events -A --field-selector type=Warning):\n  " +
 		strings.Join(r.Events, "\n  ") + "\n"
 }

@@ -40,8 +40,12 @@ if [ -z "$proxy" ]; then
 elif grep -qs '^State:.T' "$proxy/status"; then
 	echo stopped
 else
-	# Unlike /healthz, /livez does not fail while the node is being deleted.
-	curl -qs --noproxy '*' -m 3 -o /dev/null -w '%{http_code}' "http://localhost:$PORT_KUBE_PROXY_HEALTH/livez"; echo " $?"
+	# Unlike /healthz, /livez does not fail while the node is being deleted. Versions without /livez ignore the deletion.
+	for check in livez healthz; do
+		state=$(curl -qs --noproxy '*' -m 3 -o /dev/null -w '%{http_code}' "http://localhost:$PORT_KUBE_PROXY_HEALTH/$check"; echo " $?")
+		[ "$state" = "404 0" ] || break
+	done
+	echo "$state"
 	frame "proxy metrics"; curl -qs --noproxy '*' -m 2 "http://localhost:$PORT_KUBE_PROXY_METRICS/metrics" |
 		grep -e '^process_start_time_seconds' -e '^kubeproxy_sync_proxy_rules_last_queued_timestamp_seconds'
 fi

@@ -32,7 +32,7 @@ func fullCIDRs(ctx context.Context, get kubeapi.Getter, configured string) (full
 	}
 	used := map[string]bool{}
 	for _, s := range services {
-		for _, ip := range s.Spec.ClusterIPs {
+		for _, ip := range kubeapi.ClusterIPs(s) {
 			used[ip] = true
 		}
 	}

@@ -24,13 +24,11 @@ type endpoint struct {
 
 // readEndpointSlices lists the EndpointSlices of the kubernetes Service and of kube-system, where cluster DNS runs.
 func readEndpointSlices(ctx context.Context, get kubeapi.Getter) ([]discovery.EndpointSlice, error) {
-	const namespaces = "/apis/discovery.k8s.io/v1/namespaces/"
-	api, err := kubeapi.List[discovery.EndpointSlice](ctx, get, namespaces+"default/endpointslices",
-		map[string]string{"labelSelector": discovery.LabelServiceName + "=" + apiName}, nil)
+	api, err := kubeapi.EndpointSlices(ctx, get, metav1.NamespaceDefault, apiName)
 	if err != nil {
 		return nil, err
 	}
-	system, err := kubeapi.List[discovery.EndpointSlice](ctx, get, namespaces+"kube-system/endpointslices", nil, nil)
+	system, err := kubeapi.EndpointSlices(ctx, get, metav1.NamespaceSystem, "")
 	return append(api, system...), err
 }
 
@@ -96,7 +94,7 @@ func (o *objects) endpointRequests(seen *observe.Observation, n *node) (all []re
 	}
 	dns, _ := o.dnsService()
 	kind, data, protocol := toService, "-", corev1.ProtocolTCP // this is how a node-local DNS cache connects
-	isService := func(r resolver) bool { return slices.Contains(dns.Spec.ClusterIPs, r.address.String()) }
+	isService := func(r resolver) bool { return slices.Contains(kubeapi.ClusterIPs(dns), r.address.String()) }
 	if r, direct := lists.Find(n.resolvers, isService); direct {
 		kind, data, protocol = toDNS, query(r.domain, o.apiService()), corev1.ProtocolUDP
 	}

@@ -64,7 +64,7 @@ func (j judge) ranges(n *node) []netip.Prefix {
 	case g.Bridged():
 		return spec.Ranges(g.Host(n.id).Node.PodCIDR + "," + g.Host(n.id).Node.SecondPodCIDR)
 	case n.usesPlugin("flannel") && n.object.Annotations["flannel.alpha.coreos.com/kube-subnet-manager"] == "true":
-		return spec.Ranges(strings.Join(n.object.Spec.PodCIDRs, ","))
+		return spec.Ranges(cmp.Or(strings.Join(n.object.Spec.PodCIDRs, ","), n.object.Spec.PodCIDR))
 	}
 	return nil
 }

@@ -150,7 +150,8 @@ func parseAddresses(text string) (all []netip.Addr) {
 }
 
 func podAddresses(p corev1.Pod) []netip.Addr {
-	return parseAddresses(strings.Join(lists.Map(p.Status.PodIPs, func(ip corev1.PodIP) string { return ip.IP }), " "))
+	all := strings.Join(lists.Map(p.Status.PodIPs, func(ip corev1.PodIP) string { return ip.IP }), " ")
+	return parseAddresses(cmp.Or(all, p.Status.PodIP)) // servers without dual-stack support have only the latter
 }
 
 // hasFamily reports whether the source of requests has an address in the same IP family as other.

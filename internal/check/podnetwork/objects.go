@@ -119,7 +119,7 @@ func clusterIP(s corev1.Service) netip.Addr {
 }
 
 func (o *objects) isService(a netip.Addr) bool {
-	return slices.ContainsFunc(o.services, func(s corev1.Service) bool { return slices.Contains(s.Spec.ClusterIPs, a.String()) })
+	return slices.ContainsFunc(o.services, func(s corev1.Service) bool { return slices.Contains(kubeapi.ClusterIPs(s), a.String()) })
 }
 
 func (o *objects) dnsPods() []corev1.Pod {

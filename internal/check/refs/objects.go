@@ -10,7 +10,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
@@ -42,12 +41,10 @@ func (c Cluster) InObjects(ctx context.Context, api API, secrets bool) (out []Me
 			notChecked = append(notChecked, err.Error())
 		}
 	}
-	var slice discoveryv1.EndpointSlice
-	note(read(ctx, api, "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes", nil, &slice))
-	for _, e := range slice.Endpoints {
-		for _, a := range e.Addresses {
-			out = append(out, Mention{Host: InCluster, Kind: Endpoint, Place: "EndpointSlice default/kubernetes", Name: a, Certain: true})
-		}
+	servers, err := kubeapi.APIServerAddresses(ctx, api.Raw)
+	note(err)
+	for _, a := range servers {
+		out = append(out, Mention{Host: InCluster, Kind: Endpoint, Place: "EndpointSlice default/kubernetes", Name: a, Certain: true})
 	}
 	for _, ns := range namespaces {
 		note(pages(ctx, api, "/api/v1/namespaces/"+ns+"/configmaps", func(text []byte) (string, error) {
@@ -91,17 +88,6 @@ func (c Cluster) inValue(kind Kind, object, key string, value []byte) []Mention 
 		}
 	}
 	return c.mentions(string(value), at)
-}
-
-func read(ctx context.Context, api API, path string, params map[string]string, into any) error {
-	text, err := api.Raw(ctx, path, params)
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(text, into); err != nil {
-		return fmt.Errorf("read %s: %w", path, err)
-	}
-	return nil
 }
 
 // pages reads a list page by page. take processes a page and returns its continue token.

@@ -153,8 +153,8 @@ func TestObjects(t *testing.T) {
 	secret := corev1.SecretList{Items: []corev1.Secret{{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "deploy"},
 		Data: map[string][]byte{"kubeconfig": []byte(kubeconfig("https://10.0.0.13:6443", "our CA") + "password: hunter2\n")}}}}
 	objects := api{
-		"/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes": discoveryv1.EndpointSlice{
-			Endpoints: []discoveryv1.Endpoint{{Addresses: []string{"10.0.0.11", "10.0.0.77"}}}},
+		"/apis/discovery.k8s.io/v1/namespaces/default/endpointslices": discoveryv1.EndpointSliceList{Items: []discoveryv1.EndpointSlice{{
+			Endpoints: []discoveryv1.Endpoint{{Addresses: []string{"10.0.0.11", "10.0.0.77"}}}}}},
 		"/api/v1/namespaces/kube-system/configmaps": corev1.ConfigMapList{ListMeta: metav1.ListMeta{Continue: "+2"}, Items: []corev1.ConfigMap{
 			{ObjectMeta: metav1.ObjectMeta{Name: "quorate-cluster"}, Data: map[string]string{"departed.json": "10.0.0.13"}},
 			{ObjectMeta: metav1.ObjectMeta{Name: "quorate-drills"}, Data: map[string]string{"verdicts": "cut@cp3"}},

@@ -8,11 +8,15 @@ import (
 
 // Operations that depend on the version of Kubernetes, for VersionRefusal.
 const (
-	Manage      Feature = "all operations"
-	Create      Feature = "creating a cluster"
-	AddNode     Feature = "adding a node, except in a restore onto new hosts"
-	UpgradeFrom Feature = "upgrading to the next minor version"
-	UpgradeTo   Feature = "upgrading to that minor version"
+	Manage       Feature = "all operations"
+	Create       Feature = "creating a cluster"
+	AddNode      Feature = "adding a node, except in a restore onto new hosts"
+	UpgradeFrom  Feature = "upgrading to the next minor version"
+	UpgradeTo    Feature = "upgrading to that minor version"
+	OwnBalancer  Feature = "adding one of quorate's load balancers"
+	Drills       Feature = "failure drills"
+	Undo         Feature = "`undo`"
+	RotateSigner Feature = "rotating a CA or the service account key"
 )
 
 // Versions is a range of versions of Kubernetes or etcd.
@@ -36,10 +40,20 @@ var ByVersion = []Versions{
 	before(release.NewNodes, map[Feature]string{
 		AddNode: "quorate cannot add a node to Kubernetes %s; take it out of the file until the cluster runs " + release.NewNodes.String() +
 			" (see " + oldClusters + "), or " + joinManually,
+		OwnBalancer: "quorate cannot add its load balancers to Kubernetes %s, whose API server does not reload its certificate",
+		Drills: "drills follow leader election through Leases, which Kubernetes %s does not use for that; upgrade it first (see " +
+			oldClusters + ")",
+	}),
+	before(release.ManagedFields, map[Feature]string{
+		Undo: "undo needs managed fields, which Kubernetes %s does not record; restore a snapshot with quorate etcd restore instead",
 	}),
 	before(release.Upgrades, map[Feature]string{
 		UpgradeFrom: "quorate cannot upgrade %s to another minor version (" + oldClusters + " describes the manual upgrade to " +
 			release.Upgrades.String() + ")",
+	}),
+	before(release.BoundPodTokens, map[Feature]string{
+		RotateSigner: "pods in Kubernetes %s may get their tokens and CA from Secrets, which a rotation does not follow; upgrade to " +
+			release.BoundPodTokens.String() + " first (quorate rotate ca --extend works without that)",
 	}),
 	before(release.OldestCreatable, map[Feature]string{
 		Create: "quorate can adopt %s clusters, but not create them",

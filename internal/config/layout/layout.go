@@ -177,6 +177,15 @@ type APIServer struct {
 	Logs                                  string // the dedicated directory of AuditLog
 	Run                                   string // its runtime directory
 	Port                                  string
+	OnlyHealthz                           bool // it predates /readyz
+}
+
+// ReadyPath returns the path of the readiness check.
+func (a APIServer) ReadyPath() string {
+	if a.OnlyHealthz {
+		return "/healthz"
+	}
+	return "/readyz"
 }
 
 // URL returns the URL of the API server at address.

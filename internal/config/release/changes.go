@@ -19,9 +19,21 @@ const (
 	NFTablesByDefault Since = 30 // for older versions, spec.network.proxyMode defaults to iptables
 )
 
+// ManualKubeletConf is the first version for which quorate only reports the expiry of a certificate in kubelet.conf.
+const ManualKubeletConf Since = 30
+
 // The API server.
 const (
-	Readyz Since = 16
+	Readyz               Since = 16 // and /livez
+	ServingCertReload    Since = 17
+	ManagedFields        Since = 18 // on every object
+	ClientCertReload     Since = 19 // of its certificates for kubelets and aggregated API servers
+	SeccompField         Since = 19
+	NoInsecureServing    Since = 20
+	ControlPlaneEgress   Since = 20 // the egress selector of that name
+	BoundPodTokens       Since = 22 // pods get expiring tokens and kube-root-ca.crt, instead of a Secret with both
+	CSRExpiration        Since = 22
+	UnhealthyPodEviction Since = 27 // the field of PodDisruptionBudgets
 )
 
 // The container runtime.

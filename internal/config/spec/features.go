@@ -36,6 +36,9 @@ func validateFeatures(r *report, c *Cluster) {
 	case LocalBalancer:
 		r.require(feature.LocalBalancer, "spec.loadBalancer.kind", BuiltinBalancer)
 	}
+	if why := feature.OwnBalancer.VersionRefusal(s.Kubernetes.Version); why != "" && r.origins.AdoptedKubeadm() && s.LoadBalancer.Ours() {
+		r.note(Issue{Path: "spec.loadBalancer.kind", Problem: why, Next: "keep the kind that quorate adopt wrote until the cluster is upgraded"})
+	}
 	for i, h := range s.Hosts {
 		if h.Has(RoleEtcd) && !c.IsFound(h.Name) {
 			r.require(feature.AddMember, item("spec.hosts", i)+".roles", "control-plane, worker or both", shown(h.Name))

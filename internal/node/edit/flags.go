@@ -19,9 +19,15 @@ type Flag struct {
 // Flags is a normalized command line: its flags, in order.
 type Flags []Flag
 
-// same reports whether two flag names are equivalent. Kubernetes components treat _ and - alike.
-func same(a, b string) bool {
-	return strings.ReplaceAll(a, "_", "-") == strings.ReplaceAll(b, "_", "-")
+// same reports whether two names are those of one flag.
+func same(a, b string) bool { return canonical(a) == canonical(b) }
+
+// canonical returns a flag's usual name. Components accept underscores for dashes, and old API servers a former name of one flag.
+func canonical(name string) string {
+	if name = strings.ReplaceAll(name, "_", "-"); name == "experimental-encryption-provider-config" {
+		return "encryption-provider-config"
+	}
+	return name
 }
 
 // value returns a flag's value, which is true for a bare flag.

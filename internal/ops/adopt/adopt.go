@@ -111,7 +111,7 @@ func (f *Survey) query(ctx context.Context, seed Seed, seen Seen) (err error) {
 	if seen.expired(f.Options.Now) {
 		if err := f.fromEtcd(ctx, seed.Host, seen); err != nil {
 			return fmt.Errorf("certificates on %s have expired, and its API server could not be queried; %w; next: renew them there "+
-				"(kubeadm certs renew all), "+other, seed.Address, err)
+				"(kubeadm certs renew all; old versions have it under kubeadm alpha), "+other, seed.Address, err)
 		}
 		return nil
 	}
@@ -120,7 +120,7 @@ func (f *Survey) query(ctx context.Context, seed Seed, seen Seen) (err error) {
 			seed.Address)
 	}
 	return fmt.Errorf("query the API server on %s: %w; next: check that admin.conf exists there and is valid (kubeadm certs "+
-		"check-expiration), "+other, seed.Address, err)
+		"check-expiration; old versions have it under kubeadm alpha), "+other, seed.Address, err)
 }
 
 // apiUnit returns the systemd unit of the host's API server, or "" if that is a static pod or absent.

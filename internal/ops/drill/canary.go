@@ -20,6 +20,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/client/traffic"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/seconds"
@@ -64,8 +65,10 @@ func placeCanary(ctx context.Context, api *kubeapi.Client, setup *Setup, faults 
 		round = strconv.FormatInt(time.Now().Unix(), 36)
 	}
 	c := &canary{replicas: min(2, max(1, setup.nodes(faults))), label: "quorate.dev/round=" + round}
+	version := setup.Goal.File.Spec.Kubernetes.Version // server-side apply rejects unknown fields
 	objects, err := canaryObjects(map[string]any{"Name": canaryName, "Label": traffic.Label, "Round": round, "Replicas": c.replicas,
-		"Image": setup.DNSImage, "On": on, "Avoid": avoid, "Toleration": toleration.Seconds()})
+		"Image": setup.DNSImage, "On": on, "Avoid": avoid, "Toleration": toleration.Seconds(),
+		"Seccomp": release.SeccompField.In(version), "EvictUnhealthy": release.UnhealthyPodEviction.In(version)})
 	if err == nil {
 		err = api.Apply(ctx, objects)
 	}

@@ -17,7 +17,9 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 spec:
   maxUnavailable: 1
+{{- if .EvictUnhealthy}}
   unhealthyPodEvictionPolicy: AlwaysAllow
+{{- end}}
   selector: {matchLabels: { {{.Label}}: {{.Name}} }}
 ---
 apiVersion: apps/v1
@@ -54,7 +56,7 @@ spec:
       - {key: node-role.kubernetes.io/master, operator: Exists, effect: NoSchedule}
       - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: {{.Toleration}} }
       - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: {{.Toleration}} }
-      securityContext: {runAsNonRoot: true, runAsUser: 65532, seccompProfile: {type: RuntimeDefault}}
+      securityContext: {runAsNonRoot: true, runAsUser: 65532{{if .Seccomp}}, seccompProfile: {type: RuntimeDefault} {{end}} }
       volumes: [{name: config, configMap: {name: {{.Name}} }}]
       containers:
       - name: canary

@@ -16,6 +16,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
@@ -54,6 +55,9 @@ func (r *Runner) Survey(ctx context.Context) (*Setup, error) {
 	ob, err := r.Engine.Observe(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if why := feature.Drills.VersionRefusal(ob.Goal.File.Spec.Kubernetes.Version); why != "" {
+		return nil, errors.New(why)
 	}
 	setup := &Setup{Observation: ob, HostInfos: map[model.HostID]HostInfo{}, Leases: map[model.Component]Lease{},
 		DNS:   map[model.HostID][]string{},

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
@@ -35,6 +36,9 @@ func beginning(ob *observe.Observation, keys []model.Key) []model.Key {
 
 // unsupported returns why some of the CAs cannot be rotated in this cluster, or "".
 func unsupported(ob *observe.Observation, keys []model.Key) string {
+	if why := feature.RotateSigner.VersionRefusal(ob.Goal.File.Spec.Kubernetes.Version); why != "" && len(beginning(ob, keys)) > 0 {
+		return why
+	}
 	var whys []string
 	possible := keys
 	for _, k := range beginning(ob, keys) {

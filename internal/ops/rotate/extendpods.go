@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/engine"
@@ -80,6 +81,10 @@ func (o oldTrust) finish(ctx context.Context) error {
 	}
 	if err != nil {
 		return fmt.Errorf("the %s is extended, but pods may still have its old certificate; run the command again: %w", model.KubernetesCA, err)
+	}
+	if !release.BoundPodTokens.In(ob.Goal.File.Spec.Kubernetes.Version) {
+		env.Say("pods that get the CA from a token Secret are neither listed nor evicted; those that read it only at startup %s",
+			podsUntil(end, time.Now()))
 	}
 	if old := certs.OldPods(pods, ob.Have); len(old) > 0 {
 		env.Say("these pods are older than the extension; those that read the CA only at startup %s: %s", podsUntil(end, time.Now()),

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	discovery "k8s.io/api/discovery/v1"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/reconcile/engine"
@@ -38,6 +38,9 @@ func Plan(ctx context.Context, op apply.Operation, key model.Key, atOnce bool) (
 	}
 	until, note, refusal := rotationEnd(ob.Have, key, atOnce, !step.OnlyRecords(p))
 	refusal = cmp.Or(ob.Goal.NoRotation(key), refusal)
+	if key == model.ServiceAccountKey {
+		refusal = cmp.Or(feature.RotateSigner.VersionRefusal(ob.Goal.File.Spec.Kubernetes.Version), refusal)
+	}
 	if refusal == "" && until > ob.Have.Generations[key] {
 		if refusal, err = obstacle(ctx, op, ob, key, key == model.ServiceAccountKey && !atOnce && until.Phase() == model.OneKey); err != nil {
 			return nil, err
@@ -165,13 +168,13 @@ func oldTokens(ob *observe.Observation, secrets []corev1.Secret, stale string) s
 
 // unmanagedServer describes an API server that is not in the file, or returns "" if there is none.
 func unmanagedServer(ctx context.Context, api *kubeapi.Client, ob *observe.Observation) (string, error) {
-	var servers discovery.EndpointSlice
-	if err := api.Read(ctx, "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes", nil, &servers); err != nil {
+	servers, err := kubeapi.APIServerAddresses(ctx, api.Raw)
+	if err != nil {
 		return "", err
 	}
-	for _, s := range servers.Endpoints {
-		if len(s.Addresses) > 0 && !ob.Goal.Host(ob.HostAt(s.Addresses[0])).Node.ControlPlane {
-			return "the API server at " + s.Addresses[0] + " would not get the new key; add its host to the file", nil
+	for _, address := range servers {
+		if !ob.Goal.Host(ob.HostAt(address)).Node.ControlPlane {
+			return "the API server at " + address + " would not get the new key; add its host to the file", nil
 		}
 	}
 	return "", nil

@@ -38,6 +38,7 @@ type Server struct {
 
 	temp  *tempdir.Dir
 	ended chan error
+	env   []string
 }
 
 // New creates the server's directory.
@@ -55,7 +56,7 @@ func (s *Server) Close() { s.temp.Close() }
 // run starts a process in the group. Its error includes the last output.
 func (s *Server) run(ctx context.Context, program artifact.File, in []byte, args ...string) error {
 	cmd := s.temp.Command(ctx, program.Path, args...)
-	cmd.Env, cmd.Stdin = []string{}, bytes.NewReader(in)
+	cmd.Env, cmd.Stdin = append([]string{}, s.env...), bytes.NewReader(in)
 	out, err := cmd.CombinedOutput()
 	if out = bytes.TrimSpace(out); err != nil {
 		return fmt.Errorf("%s exited (%w): %s", program.Name, err, out[bytes.LastIndexByte(out, '\n')+1:])
@@ -76,6 +77,7 @@ egressSelections:
 func (s *Server) Serve(ctx context.Context, binaries []artifact.File, snapshot string, encryption []byte,
 	o Options) (*kubeapi.Client, error) {
 	const client, peer = "unix://client:0", "unix://peer:0"
+	s.env = o.environment()
 	flags, err := o.flags(snapshot)
 	if err == nil && snapshot != "" {
 		if snapshot, err = filepath.Abs(snapshot); err == nil {
@@ -97,7 +99,7 @@ func (s *Server) Serve(ctx context.Context, binaries []artifact.File, snapshot s
 		"--endpoint-reconciler-type=none",
 		"--tls-cert-file=own.pem", "--tls-private-key-file=own.pem", "--client-ca-file=own.pem", "--anonymous-auth=false",
 		"--service-account-issuer=rehearsal", "--service-account-key-file=tokens.pem", "--service-account-signing-key-file=tokens.pem",
-		"--egress-selector-config-file=egress.yaml", "--watch-cache=false",
+		"--watch-cache=false",
 		"--disable-admission-plugins=MutatingAdmissionWebhook,ValidatingAdmissionWebhook,ServiceAccount")
 	if len(encryption) > 0 {
 		flags = append(flags, "--encryption-provider-config=/dev/stdin")
@@ -108,7 +110,7 @@ func (s *Server) Serve(ctx context.Context, binaries []artifact.File, snapshot s
 		limit += etcd.TimeFor(db.Size())
 	}
 	for late := time.After(limit); ; {
-		if _, err = api.Raw(ctx, "/livez", nil); err == nil { // not /readyz, which fails if Secrets cannot be decrypted
+		if _, err = api.Raw(ctx, o.livePath(), nil); err == nil {
 			return api, nil
 		}
 		select {

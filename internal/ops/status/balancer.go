@@ -62,7 +62,7 @@ func (s *Status) outside(ob *observe.Observation) {
 		switch {
 		case len(s.Serving) == 0:
 		case t.Answers && t.Failed > 0:
-			s.problem("%d of %d connections from %s to the endpoint %s failed: it %s%s", t.Failed, t.Of, id, s.Endpoint, t.Why, leaveOut(dead))
+			s.problem("%d of %d connections from %s to the endpoint %s failed: it %s%s", t.Failed, t.Of, id, s.Endpoint, t.Why, leaveOut(ob, dead))
 		case t.Answers:
 		case t.Past:
 			s.problem("from %s, bypassing quorate's load balancer, the endpoint %s %s", id, s.Endpoint, one.Why)
@@ -74,7 +74,8 @@ func (s *Status) outside(ob *observe.Observation) {
 	}
 	unready := slices.DeleteFunc(slices.Clone(dead), func(id model.HostID) bool { return !led.Has(id) })
 	if len(unready) > 0 && len(s.Serving) > 0 {
-		s.problem("the endpoint %s routed to the API server on %s, which is not ready%s", s.Endpoint, list(unready), leaveOut(unready))
+		s.problem("the endpoint %s routed to the API server on %s, which is not ready%s", s.Endpoint, list(unready),
+			leaveOut(ob, unready))
 	}
 	never := slices.DeleteFunc(slices.Clone(s.Serving), led.Has)
 	if len(never) > 0 && times >= 2*len(s.Serving) {
@@ -91,12 +92,12 @@ func (s *Status) notServing(ob *observe.Observation) []model.HostID {
 }
 
 // leaveOut returns advice on making an external load balancer take failed API servers out of rotation.
-func leaveOut(dead []model.HostID) string {
+func leaveOut(ob *observe.Observation, dead []model.HostID) string {
 	if len(dead) == 0 {
 		return ""
 	}
-	return "; configure it to check every server with HTTPS GET /readyz every second or two, and to take out those that fail (currently " +
-		list(dead) + ")"
+	return "; configure it to check every server with HTTPS GET " + ob.Goal.Layout.APIServer.ReadyPath() +
+		" every second or two, and to take out those that fail (currently " + list(dead) + ")"
 }
 
 func (s *Status) balancer(ob *observe.Observation) {

@@ -18,8 +18,7 @@ import (
 )
 
 const (
-	requestTimeout = 30 * time.Second
-	retryPause     = 500 * time.Millisecond
+	retryPause = 500 * time.Millisecond
 	// settling is how long a refusal may be due to a stale cache of the API server, such as that of namespaces.
 	settling = 10 * time.Second
 )

@@ -3,7 +3,6 @@ package undo
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -83,23 +82,19 @@ type Kinds struct {
 
 // storedAs lists the resources whose keys in etcd do not start with their name.
 var storedAs = map[string]string{"nodes": "minions", "replicationcontrollers": "controllers", "ingresses": "ingress",
-	"services": "services/specs", "endpoints": "services/endpoints"}
+	"services": "services/specs", "endpoints": "services/endpoints", "podsecuritypolicies": "podsecuritypolicy"}
 
 // Discover queries an API server for its resources. prefix is its --etcd-prefix, if it has one.
 func Discover(ctx context.Context, api *kubeapi.Client, prefix string) (*Kinds, error) {
 	k := &Kinds{builtIn: map[string]resource{}, prefix: strings.TrimSuffix(path.Join("/", cmp.Or(prefix, "registry")), "/") + "/"}
-	for _, root := range []string{"/api", "/apis"} {
-		var list discovery.APIGroupDiscoveryList
-		text, err := api.Rest.Get().AbsPath(root).Timeout(requestTimeout).
-			SetHeader("Accept", "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList").Do(ctx).Raw()
-		if err = cmp.Or(err, json.Unmarshal(text, &list)); err != nil {
-			return nil, fmt.Errorf("%s: list the API's resources: %w", api.Host(), err)
-		}
-		for _, group := range list.Items { // in the order of priority, as are the versions
-			for _, version := range group.Versions {
-				for _, r := range version.Resources {
-					k.add(group.Name, version.Version, r)
-				}
+	groups, err := api.Groups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, group := range groups {
+		for _, version := range group.Versions {
+			for _, r := range version.Resources {
+				k.add(group.Name, version.Version, r)
 			}
 		}
 	}

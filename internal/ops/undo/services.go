@@ -20,6 +20,9 @@ type address struct {
 
 func addressesOf(service map[string]any) (all []address) {
 	ips, _ := field(service, "spec", "clusterIPs").([]any)
+	if ip := text(service, "spec", "clusterIP"); len(ips) == 0 && ip != "" { // the server has no dual-stack support
+		ips = []any{ip}
+	}
 	for _, ip := range ips {
 		if ip != "None" {
 			all = append(all, address{fmt.Sprint("cluster IP ", ip), "spec.clusterIP", func() { drop(service, inSpec, "clusterIP", "clusterIPs") }})

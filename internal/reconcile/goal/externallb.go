@@ -18,7 +18,7 @@ func (g *Goal) Servers() (out []string) {
 
 // OutsideNeeds describes how an external load balancer must be configured.
 func (g *Goal) OutsideNeeds() string {
-	return fmt.Sprintf("it must forward TCP to %s without terminating TLS; check each server with HTTPS GET /readyz (200) every second or "+
+	return fmt.Sprintf("it must forward TCP to %s without terminating TLS; check each server with HTTPS GET %s (200) every second or "+
 		"two and take it out after two failures; close connections to a server that is gone; and have an idle timeout of at least 10 minutes",
-		strings.Join(g.Servers(), ", "))
+		strings.Join(g.Servers(), ", "), g.Layout.APIServer.ReadyPath())
 }

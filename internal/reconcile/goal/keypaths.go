@@ -29,8 +29,11 @@ func (h *Host) KeyPaths(v model.Component, key model.Key) (paths []string) {
 	return paths
 }
 
-// AllKeyPaths returns the KeyPaths of all keys and of the components that read them.
+// AllKeyPaths returns the KeyPaths of all keys and of the components that read them, and the certificates that StartupCertFlags may name.
 func (h *Host) AllKeyPaths() (paths []string) {
+	if len(h.StartupCertFlags()) > 0 {
+		paths = lists.Map(h.Certs, func(c pki.Cert) string { return c.Path })
+	}
 	for key := range model.NumKeys {
 		for _, v := range key.Readers() {
 			paths = lists.Add(paths, h.KeyPaths(v, key)...)

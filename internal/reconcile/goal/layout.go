@@ -2,6 +2,7 @@ package goal
 
 import (
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
@@ -20,7 +21,7 @@ func LayoutOf(file *spec.Cluster) (at layout.Layout) {
 	default:
 		at = layout.Systemd()
 	}
-	at.Origins = origins
+	at.Origins, at.APIServer.OnlyHealthz = origins, !release.Readyz.In(file.Spec.Kubernetes.Version)
 	return at
 }
 

@@ -129,6 +129,7 @@ func assembleHost(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, 
 		h.Components[model.Kubelet].Running = model.Is("").Because(why)
 	}
 	clientsOf(h, g, id, f)
+	awaitsRestart(h, want)
 	h.NameResolvesTo = model.Is(g.ResolvesTo(f.HostsBlock))
 	o.proxied(h, g, id, f)
 	if t, tried := o.Tried[id]; tried && h.Roles.Node() {
@@ -247,6 +248,9 @@ func certs(want *goal.Host, keys Keyring, f inspect.Facts, now time.Time) model.
 		return model.NotInstalled()
 	}
 	var wrong []string
+	if why := kubeletConfProblem(want, keys, f, now); why != "" {
+		wrong = append(wrong, "kubelet.conf: "+why)
+	}
 	found := 0
 	for _, c := range want.Certs {
 		pem, ok := f.Files[c.Path]

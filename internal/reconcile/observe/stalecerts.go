@@ -1,31 +1,71 @@
 package observe
 
 import (
+	"path"
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/edit"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // restartsForCerts marks the components that are running with an outdated certificate.
 func restartsForCerts(h *model.Host, want *goal.Host, keys Keyring, f inspect.Facts, now time.Time) {
 	for v := range model.NumComponents {
 		if why := hasOldCert(want, v, keys, f, now); why != "" && !h.Components[v].Running.Is(model.Older) {
-			h.Components[v].Running = model.Is(model.Older).Because(why)
+			older := model.Is(model.Older)
+			if v == model.APIServer { // this keeps new connections away during its restart
+				older = model.OlderKeys()
+			}
+			h.Components[v].Running = older.Because(why)
 		}
 	}
+}
+
+// awaitsRestart keeps the certificate that an API server presents from counting as wrong while only its restart can change it.
+func awaitsRestart(h *model.Host, want *goal.Host) {
+	if h.Components[model.APIServer].HasOlderKeys() && !release.ServingCertReload.In(want.Inputs.Spec.Kubernetes.Version) {
+		h.ServesName = model.Unknown[bool]("it reads its certificate when it restarts")
+	}
+}
+
+// readOnce returns the files that a component reads only at startup, and that its stamp does not cover.
+func readOnce(want *goal.Host, v model.Component, is service.State) []string {
+	paths := slices.Clone(want.Services[v].Once)
+	if v == model.APIServer && len(is.Argv) > 0 {
+		for _, flag := range want.StartupCertFlags() {
+			paths = append(paths, lists.Map(edit.ReadArguments(is.Argv[1:]).Get(flag), path.Clean)...)
+		}
+	}
+	return paths
+}
+
+// kubeletConfProblem returns why the certificate in kubelet.conf must be renewed, or "".
+func kubeletConfProblem(want *goal.Host, keys Keyring, f inspect.Facts, now time.Time) string {
+	if !want.RenewsKubeletConf() {
+		return ""
+	}
+	have, err := pki.Inspect(f.KubeletEmbedded, keys.ca(pki.KubernetesCA, f))
+	if err != nil { // it has none
+		return ""
+	}
+	return pki.Explain(have, pki.Cert{OnlyEnd: true}, now)
 }
 
 // hasOldCert returns why a running component must restart for a certificate that it reads only at startup: the certificate is due for
 // renewal, or was renewed since. It returns "" if no restart is needed.
 func hasOldCert(want *goal.Host, v model.Component, keys Keyring, f inspect.Facts, now time.Time) string {
-	svc, is := want.Services[v], f.Services[v]
-	if svc == nil || len(svc.Once) == 0 || !is.Up {
+	is := f.Services[v]
+	if want.Services[v] == nil || !is.Up {
 		return ""
 	}
+	svc := service.Service{Once: readOnce(want, v, is)}
 	for _, c := range want.Certs {
 		if !slices.Contains(svc.Once, c.Path) {
 			continue

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // A kubelet that reads its serving certificate once must restart when that is due for
@@ -63,5 +64,49 @@ func TestCertificateReadOnce(t *testing.T) {
 	want.Services[model.Kubelet].Once = nil // the kubelet reloads it
 	if got := hasOldCert(want, model.Kubelet, keys, seen(began.Add(time.Minute)), now); got != "" {
 		t.Error(got)
+	}
+}
+
+func TestOldAPIServerRestartsForCertificates(t *testing.T) {
+	now := time.Now()
+	for _, c := range []struct {
+		version, renewed string
+		restarts         bool
+	}{
+		{"v1.16.15", "/serving.pem", true}, {"v1.17.5", "/serving.pem", false}, {"v1.17.5", "/client.pem", true},
+		{"v1.17.5", "/etcd.pem", false}, {"v1.19.0", "/client.pem", false},
+	} {
+		want, h := &goal.Host{Certs: []pki.Cert{{Path: c.renewed}}}, &model.Host{ServesName: model.Is(false)}
+		want.Services[model.APIServer], want.Inputs.Spec.Kubernetes.Version = &service.Service{}, c.version
+		var f inspect.Facts
+		f.Services[model.APIServer] = service.State{Up: true, Started: now.Add(-time.Hour), FileTimes: map[string]time.Time{},
+			Argv: strings.Fields("kube-apiserver --tls-cert-file=/serving.pem --kubelet-client-certificate /client.pem --etcd-certfile=/etcd.pem")}
+		for _, probed := range want.AllKeyPaths() {
+			f.Services[model.APIServer].FileTimes[probed] = now
+		}
+		restartsForCerts(h, want, Keyring{}, f, now)
+		awaitsRestart(h, want)
+		if h.Components[model.APIServer].HasOlderKeys() != c.restarts || h.ServesName.Known() == (c.version == "v1.16.15") {
+			t.Errorf("%v: %v, %v", c, h.Components[model.APIServer].Running, h.ServesName)
+		}
+	}
+}
+
+func TestCertificateInKubeletConf(t *testing.T) {
+	now, shared := time.Now(), testenv.Must(pki.NewShared(pki.Options{}))
+	cert, _, err := pki.UserClient(shared, "system:node:cp1", nil, 365*day, now)
+	testenv.Check(t, err)
+	want := &goal.Host{Certs: []pki.Cert{{OnlyEnd: true}}}
+	want.Node.ControlPlane, want.Inputs.Layout.Origins = true, model.AllOf(model.FoundPods)
+	for _, c := range []struct {
+		version string
+		years   int
+		renewed bool
+	}{{"v1.15.12", 0, false}, {"v1.15.12", 2, true}, {"v1.30.3", 2, false}} {
+		want.Inputs.Spec.Kubernetes.Version = c.version
+		why := certs(want, Keyring{Shared: &shared}, inspect.Facts{KubeletEmbedded: cert}, now.AddDate(c.years, 0, 0)).Why()
+		if strings.Contains(why, "kubelet.conf") != c.renewed {
+			t.Errorf("%v: %q", c, why)
+		}
 	}
 }

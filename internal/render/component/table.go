@@ -69,7 +69,7 @@ func EtcdDefinition(at layout.Layout) string {
 }
 
 func readyz(at layout.Layout) []service.Request {
-	check := service.Request{URL: at.APIServer.URL("$at_api") + "/readyz", Seconds: 3}
+	check := service.Request{URL: at.APIServer.URL("$at_api") + at.APIServer.ReadyPath(), Seconds: 3}
 	if at.Origins.Cloned(model.APIServer) { // a hand-written unit may reject anonymous requests
 		check.Client = at.PKI.APIClient
 	}

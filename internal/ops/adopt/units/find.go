@@ -139,7 +139,7 @@ func (c *Cluster) askNodes(ctx context.Context, seeds []host.Host, caKey []byte)
 		nodes, version, err := nodesOf(ctx, seeds[i], h)
 		if err != nil {
 			c.NodesErr = fmt.Sprintf("query the API server on %s: %v", h.Name, err)
-			if c.Expired() {
+			if c.Expired() || errors.Is(err, errNoCredentials) {
 				if err = c.fromEtcd(ctx, seeds[i], h, caKey); err == nil {
 					return
 				}
@@ -155,11 +155,14 @@ func (c *Cluster) askNodes(ctx context.Context, seeds []host.Host, caKey []byte)
 	}
 }
 
+// errNoCredentials is usual in old clusters, whose controller managers use the API server's insecure port.
+var errNoCredentials = errors.New("no controller-manager with a kubeconfig and a client certificate runs on the same host")
+
 // nodesOf queries a host's API server for the nodes and for its version.
 func nodesOf(ctx context.Context, h host.Host, seen Host) (nodes []kubeapi.NodeStatus, version string, err error) {
 	file := seen.flag("kube-controller-manager", "kubeconfig")
 	if file == "" {
-		return nil, "", errors.New("no controller-manager with a kubeconfig runs on the same host")
+		return nil, "", errNoCredentials
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
@@ -185,6 +188,9 @@ func nodesOf(ctx context.Context, h host.Host, seen Host) (nodes []kubeapi.NodeS
 				return nil, "", err
 			}
 		}
+	}
+	if len(user.ClientCertificateData) == 0 {
+		return nil, "", errNoCredentials
 	}
 	bind, port := seen.flag("kube-apiserver", "bind-address"), cmp.Or(seen.flag("kube-apiserver", "secure-port"), "6443")
 	if ip := net.ParseIP(bind); ip == nil || ip.IsUnspecified() {

@@ -174,3 +174,12 @@ func TestCertificateAfterItsKey(t *testing.T) {
 		t.Errorf("subject %q, key %q, problem %q", c.Subject, c.Key, c.Problem)
 	}
 }
+
+func TestFlagsOfAnOldAPIServer(t *testing.T) {
+	unit := strings.NewReplacer("--service-account-signing-key-file", "--unrelated", "--encryption-", "--experimental-encryption-").
+		Replace(file(t, "kube-apiserver.service"))
+	text, report := adoptOne(t, map[string]string{"file /etc/systemd/system/kube-apiserver.service": unit})
+	if !strings.Contains(text, "serviceAccountKey: /etc/kubernetes/cert/sa-key.pem") || strings.Contains(report, "not encrypted") {
+		t.Error(text, report)
+	}
+}

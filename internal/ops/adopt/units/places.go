@@ -31,8 +31,10 @@ func (h Host) at() (paths, ports, units map[string]string) {
 		return paths, ports, units
 	}
 	api := func(name string) string { return h.flag("kube-apiserver", name) }
+	// In old clusters, only the controller manager signs tokens.
+	signingKey := cmp.Or(api("service-account-signing-key-file"), h.flag("kube-controller-manager", "service-account-private-key-file"))
 	for key, to := range map[string]string{"ca": api("client-ca-file"), "etcdCA": h.flag("etcd", "trusted-ca-file"),
-		"serviceAccountKey": api("service-account-signing-key-file"), "serviceAccountPublicKey": api("service-account-key-file"),
+		"serviceAccountKey": signingKey, "serviceAccountPublicKey": cmp.Or(api("service-account-key-file"), api("tls-private-key-file")),
 		"etcdClient": api("etcd-certfile"), "etcdClientKey": api("etcd-keyfile"),
 		"apiClient":    cmp.Or(api("kubelet-client-certificate"), api("tls-cert-file")),
 		"apiClientKey": cmp.Or(api("kubelet-client-key"), api("tls-private-key-file")),

@@ -22,6 +22,9 @@ import (
 // volatile are kinds that change constantly, or that an API server writes for itself.
 var volatile = []string{"events", "leases", "componentstatuses", "apiservices", "ipaddresses"}
 
+// betaRoots serve the CronJobs and Ingresses of old clusters, and repeat kinds that other groups or versions have.
+var betaRoots = []string{"/apis/batch/v1beta1", "/apis/extensions/v1beta1"}
+
 // kinds returns the paths that list all stored objects. Objects of aggregated API servers are not in etcd.
 func kinds(ctx context.Context, api *kubeapi.Client) (paths []string, err error) {
 	var groups metav1.APIGroupList
@@ -36,13 +39,15 @@ func kinds(ctx context.Context, api *kubeapi.Client) (paths []string, err error)
 			roots = append(roots, "/apis/"+g.PreferredVersion.GroupVersion)
 		}
 	}
-	for _, root := range roots {
+	roots = slices.DeleteFunc(roots, func(root string) bool { return slices.Contains(betaRoots, root) })
+	for _, root := range append(roots, betaRoots...) {
 		var list metav1.APIResourceList
 		if err := api.Read(ctx, root, nil, &list); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
 		for _, r := range list.APIResources {
-			if slices.Contains(r.Verbs, "list") && !slices.Contains(volatile, r.Name) {
+			repeated := slices.Contains(betaRoots, root) && slices.ContainsFunc(paths, func(p string) bool { return path.Base(p) == r.Name })
+			if slices.Contains(r.Verbs, "list") && !slices.Contains(volatile, r.Name) && !repeated {
 				paths = append(paths, root+"/"+r.Name)
 			}
 		}
@@ -56,7 +61,7 @@ func objects(ctx context.Context, api *kubeapi.Client, kind string) (map[string]
 	for next := ""; ; {
 		var page metav1.PartialObjectMetadataList
 		answer := api.Rest.Get().AbsPath(kind).Param("limit", "500").Param("continue", next).Timeout(time.Minute).
-			SetHeader("Accept", "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1").Do(ctx)
+			SetHeader("Accept", "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json").Do(ctx)
 		text, _ := answer.Raw()
 		if err := answer.Error(); apierrors.IsNotFound(err) {
 			return all, nil

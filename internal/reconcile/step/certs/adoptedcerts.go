@@ -34,7 +34,8 @@ func adoptedCerts(e remote.Env, h *goal.Host) map[string]string {
 			certs[c.Path] = c.KeyPath
 		}
 	}
-	if at := e.Goal.Layout.Kubelet.Kubeconfig; h.Services[model.Kubelet] != nil && e.Shared.Replaced(e.KubeletEmbedded) {
+	if at := e.Goal.Layout.Kubelet.Kubeconfig; h.Services[model.Kubelet] != nil && e.Shared.Replaced(e.KubeletEmbedded) ||
+		h.RenewsKubeletConf() && len(e.KubeletEmbedded) > 0 {
 		certs[at] = at
 	}
 	if at := e.KubeVIPToReissue; at != "" && h.Node.ControlPlane {

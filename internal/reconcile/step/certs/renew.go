@@ -17,8 +17,8 @@ import (
 // readOnce are the components that read their kubeconfig only at startup.
 var readOnce = []model.Component{model.ControllerManager, model.Scheduler, model.Kubelet, model.KubeProxy}
 
-// renew reissues adopted certificates that expire soon, or whose CA is being replaced. API servers and etcd reload theirs by themselves. A
-// component with a certificate in its kubeconfig is restarted, and so is a kubelet that reads its serving certificate only once.
+// renew reissues adopted certificates that expire soon, or whose CA is being replaced. A component with a certificate in its kubeconfig
+// is restarted, and so is a kubelet that reads its serving certificate only once. An API server that must restart has its own step.
 func (s Issue) renew(ctx context.Context, e remote.Env, h *goal.Host) error {
 	certs := adoptedCerts(e, h)
 	if len(certs) == 0 {
@@ -74,6 +74,9 @@ func (s Issue) renew(ctx context.Context, e remote.Env, h *goal.Host) error {
 // kubeconfigReaders returns the adopted units of a host, keyed by the kubeconfig that they read at startup.
 func kubeconfigReaders(ctx context.Context, e remote.Env, h *goal.Host) (map[string][]string, error) {
 	readers := map[string][]string{}
+	if at := e.Goal.Layout; h.RenewsKubeletConf() && len(e.KubeletEmbedded) > 0 && !e.Shared.Replaced(e.KubeletEmbedded) {
+		readers[at.Kubelet.Kubeconfig] = []string{at.Service(model.Kubelet)} // a rotation has a step for that restart
+	}
 	for _, v := range e.Goal.ClonedUnits(model.HostID(h.Node.Name)) {
 		if !slices.Contains(readOnce, v) {
 			continue

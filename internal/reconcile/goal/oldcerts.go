@@ -1,0 +1,26 @@
+package goal
+
+import (
+	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/model"
+)
+
+// StartupCertFlags returns the flags whose certificates the host's API server reads only at startup.
+func (h *Host) StartupCertFlags() (flags []string) {
+	if h.Services[model.APIServer] == nil {
+		return nil
+	}
+	if !release.ClientCertReload.In(h.Inputs.Spec.Kubernetes.Version) {
+		flags = append(flags, "kubelet-client-certificate", "proxy-client-cert-file")
+	}
+	if !release.ServingCertReload.In(h.Inputs.Spec.Kubernetes.Version) {
+		flags = append(flags, "tls-cert-file")
+	}
+	return flags
+}
+
+// RenewsKubeletConf reports whether apply renews a certificate that is embedded in kubelet.conf. Old versions of kubeadm init left one
+// there, which upgrades keep. Once it has expired, the kubelet cannot start, even if it has rotated its certificate.
+func (h *Host) RenewsKubeletConf() bool {
+	return h.Node.ControlPlane && h.Inputs.Layout.Origins.AdoptedKubeadm() && !release.ManualKubeletConf.In(h.Inputs.Spec.Kubernetes.Version)
+}
