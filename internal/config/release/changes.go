@@ -19,9 +19,6 @@ const (
 	NFTablesByDefault Since = 30 // for older versions, spec.network.proxyMode defaults to iptables
 )
 
-// ManualKubeletConf is the first version for which quorate only reports the expiry of a certificate in kubelet.conf.
-const ManualKubeletConf Since = 30
-
 // The API server.
 const (
 	Readyz               Since = 16 // and /livez

@@ -22,5 +22,5 @@ func (h *Host) StartupCertFlags() (flags []string) {
 // RenewsKubeletConf reports whether apply renews a certificate that is embedded in kubelet.conf. Old versions of kubeadm init left one
 // there, which upgrades keep. Once it has expired, the kubelet cannot start, even if it has rotated its certificate.
 func (h *Host) RenewsKubeletConf() bool {
-	return h.Node.ControlPlane && h.Inputs.Layout.Origins.AdoptedKubeadm() && !release.ManualKubeletConf.In(h.Inputs.Spec.Kubernetes.Version)
+	return h.Node.ControlPlane && h.Inputs.Layout.Origins.AdoptedKubeadm() && !release.Recent.In(h.Inputs.Spec.Kubernetes.Version)
 }
