@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/ops/scratch"
 	"quorate.dev/quorate/internal/ops/scratch/scratchtest"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -33,7 +34,8 @@ func TestOldAPIServer(t *testing.T) {
 			t.Parallel()
 			s := testenv.Must(scratch.New())
 			t.Cleanup(s.Close)
-			api, err := s.Serve(t.Context(), binaries, "", nil, scratch.Options{Version: "v1.17.5", Flags: map[string]string{"feature-gates": gate}})
+			api, err := s.Serve(t.Context(), binaries, "", testenv.Must(pki.NewShared(pki.Options{})).Encryption,
+				scratch.Options{Version: "v1.17.5", Flags: map[string]string{"feature-gates": gate}})
 			testenv.Check(t, err)
 			testenv.Eventually(t, time.Minute, "a write", func() error { return api.TryWrite(t.Context()) })
 			for name, test := range map[string]func(*testing.T, scratchtest.Cluster){

@@ -55,9 +55,15 @@ func (s *Server) Close() { s.temp.Close() }
 
 // run starts a process in the group. Its error includes the last output.
 func (s *Server) run(ctx context.Context, program artifact.File, in []byte, args ...string) error {
+	stdin, err := input(in)
+	if err != nil {
+		return err
+	}
+	defer stdin.Close()
 	cmd := s.temp.Command(ctx, program.Path, args...)
-	cmd.Env, cmd.Stdin = append([]string{}, s.env...), bytes.NewReader(in)
+	cmd.Env, cmd.Stdin = s.env, stdin
 	out, err := cmd.CombinedOutput()
+	out, _, _ = bytes.Cut(out, []byte("\nUsage:\n")) // old API servers print that after the error
 	if out = bytes.TrimSpace(out); err != nil {
 		return fmt.Errorf("%s exited (%w): %s", program.Name, err, out[bytes.LastIndexByte(out, '\n')+1:])
 	}
@@ -77,7 +83,7 @@ egressSelections:
 func (s *Server) Serve(ctx context.Context, binaries []artifact.File, snapshot string, encryption []byte,
 	o Options) (*kubeapi.Client, error) {
 	const client, peer = "unix://client:0", "unix://peer:0"
-	s.env = o.environment()
+	s.env = append(o.environment(), "ETCD_LOG_LEVEL=error") // an etcd without that flag ignores the variable
 	flags, err := o.flags(snapshot)
 	if err == nil && snapshot != "" {
 		if snapshot, err = filepath.Abs(snapshot); err == nil {
@@ -93,7 +99,7 @@ func (s *Server) Serve(ctx context.Context, binaries []artifact.File, snapshot s
 	}
 	go func() {
 		s.ended <- s.run(ctx, binaries[1], nil, "--data-dir=data", "--listen-client-urls="+client, "--advertise-client-urls="+client,
-			"--listen-peer-urls="+peer, "--quota-backend-bytes=-1", "--log-level=error")
+			"--listen-peer-urls="+peer, "--quota-backend-bytes=-1")
 	}()
 	flags = append(flags, "--etcd-servers="+client, "--bind-address="+layout.Loopback, "--secure-port="+port,
 		"--endpoint-reconciler-type=none",

@@ -78,7 +78,7 @@ func TestOldAPIServerRestartsForCertificates(t *testing.T) {
 	} {
 		want, h := &goal.Host{Certs: []pki.Cert{{Path: c.renewed}}}, &model.Host{ServesName: model.Is(false)}
 		want.Services[model.APIServer], want.Inputs.Spec.Kubernetes.Version = &service.Service{}, c.version
-		var f inspect.Facts
+		f := inspect.Facts{Services: map[model.Component]service.State{}}
 		f.Services[model.APIServer] = service.State{Up: true, Started: now.Add(-time.Hour), FileTimes: map[string]time.Time{},
 			Argv: strings.Fields("kube-apiserver --tls-cert-file=/serving.pem --kubelet-client-certificate /client.pem --etcd-certfile=/etcd.pem")}
 		for _, probed := range want.AllKeyPaths() {
