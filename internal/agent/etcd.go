@@ -122,7 +122,9 @@ func (r *round) measure(own etcd.Status, all defrag.Members) {
 	r.metrics.set(quorum, 1)
 	r.metrics.set(alarms, int64(len(own.Alarms)))
 	r.metrics.set(dbSize, own.DBSize)
-	r.metrics.set(dbUsed, own.DBSizeInUse)
+	if own.DBSizeInUse > 0 {
+		r.metrics.set(dbUsed, own.DBSizeInUse)
+	}
 	if own.Quota > 0 {
 		r.metrics.set(dbQuota, own.Quota)
 	}
@@ -186,7 +188,7 @@ func (r *round) claimTurn(ctx context.Context, c *etcd.Client, lease clientv3.Le
 
 func worthDefrag(s etcd.Status, least int64) bool {
 	free := s.DBSize - s.DBSizeInUse
-	return free > least && free*10 > s.DBSize*4
+	return s.DBSizeInUse > 0 && free > least && free*10 > s.DBSize*4
 }
 
 func (r *round) defragment(ctx context.Context, c *etcd.Client, config *tls.Config, own uint64) error {

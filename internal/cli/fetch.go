@@ -63,25 +63,31 @@ func noteUnbuilt(cmd *cobra.Command) func(artifact.File, string) {
 
 // fetchForPlan fetches the artifacts that a plan copies to hosts.
 func (s *session) fetchForPlan(cmd *cobra.Command, p plan.Plan) error {
-	if !fetch.Required(engine.Target{File: s.file, Artifacts: s.arts, Plan: p}) {
-		return nil
-	}
-	return s.fetch(cmd)
+	return s.use(s.target.fetcher(cmd, s.file).ForPlan(cmd.Context(), s.arts, p))
 }
 
 // fetchForTargets is like fetchForPlan for every version on the upgrade path, so that all is fetched before the first starts.
 func (s *session) fetchForTargets(cmd *cobra.Command, targets []engine.Target) (err error) {
 	for i, target := range targets {
-		if err == nil && fetch.Required(target) {
-			targets[i].Artifacts, err = s.target.fetcher(cmd, target.File).All(cmd.Context())
+		if err == nil {
+			targets[i].Artifacts, err = s.target.fetcher(cmd, target.File).ForPlan(cmd.Context(), target.Artifacts, target.Plan)
 		}
 	}
 	return err
 }
 
-// fetch fetches the file's artifacts, for all later observations and steps.
-func (s *session) fetch(cmd *cobra.Command) error {
-	arts, err := s.target.fetcher(cmd, s.file).All(cmd.Context())
+// fetchForRecovery fetches what the recovery of an adopted cluster needs before it can be planned.
+func (s *session) fetchForRecovery(cmd *cobra.Command, newHosts bool) error {
+	f := s.target.fetcher(cmd, s.file)
+	if !newHosts {
+		return s.use(f.EtcdTools(cmd.Context(), s.arts))
+	}
+	s.announceFetch(cmd)
+	return s.use(f.All(cmd.Context()))
+}
+
+// use provides fetched artifacts to all later observations and steps.
+func (s *session) use(arts goal.Artifacts, err error) error {
 	if err != nil {
 		return err
 	}

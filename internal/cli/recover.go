@@ -137,9 +137,8 @@ func (r *recoveryCmd) run(cmd *cobra.Command) error {
 func (r *recoveryCmd) recover(cmd *cobra.Command, s *session, request recovery.Request) error {
 	request.Command = func(name string) string { return command(cmd, name) }
 	defer request.Close()
-	prepared, err := request.Prepare(cmd.Context(), s.operation(r.op), s.file, func() error {
-		s.announceFetch(cmd)
-		return s.fetch(cmd)
+	prepared, err := request.Prepare(cmd.Context(), s.operation(r.op), s.file, func(newHosts bool) error {
+		return s.fetchForRecovery(cmd, newHosts)
 	})
 	if err != nil {
 		return err

@@ -15,6 +15,8 @@ type Cluster struct {
 	Generations Generations
 	// Leader is the host whose etcd member was the leader when queried, or "". It only affects the order of steps.
 	Leader HostID
+	// NoLearners is set if etcd is so old that members can only join as voters.
+	NoLearners bool
 	// Conflict describes why the hosts disagree about which cluster this is.
 	Conflict string
 	// Addons are the objects applied to the cluster, keyed by the name of their group.

@@ -35,3 +35,8 @@ func (c Cluster) Learner() (HostID, bool) {
 	}
 	return "", false
 }
+
+// AwaitsFirstStart reports whether a voter may start without data: it is an initial member, or has been added to an etcd without learners.
+func (c Cluster) AwaitsFirstStart(h *Host) bool {
+	return h.Etcd.Member.Is(Unstarted) && (h.Etcd.Bootstrapped.Is(false) || c.NoLearners)
+}

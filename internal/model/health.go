@@ -111,8 +111,7 @@ func (c Cluster) quorumLost(neverVoted func(*Host) bool) bool {
 			continue // a member that never started had no vote to lose
 		}
 		total++
-		never := h.Etcd.Member.Is(Unstarted) && h.Etcd.Bootstrapped.Is(false)
-		if h.Up() && !h.Etcd.DataLost && (h.Etcd.Data.Is(true) || never) {
+		if h.Up() && !h.Etcd.DataLost && (h.Etcd.Data.Is(true) || c.AwaitsFirstStart(&h)) {
 			there++
 		}
 	}

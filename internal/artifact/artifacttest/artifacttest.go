@@ -1,5 +1,5 @@
 // Package artifacttest gives tests real binaries from the user's artifact store.
-// It never builds or downloads anything, and never mixes versions.
+// It builds nothing, and downloads only the versions of etcd that cannot be built.
 package artifacttest
 
 import (
@@ -35,6 +35,9 @@ func Versions(t testing.TB) artifact.Versions {
 	return v
 }
 
+// OldEtcd are the versions of etcd that kubeadm installed with Kubernetes 1.14, 1.17 and 1.21.
+var OldEtcd = []artifact.Versions{{Etcd: "3.3.10"}, {Etcd: "3.4.3"}, {Etcd: "3.4.13"}}
+
 // Binary returns the path of a binary, such as etcd or kube-apiserver, in exactly the version that v has for it.
 func Binary(t testing.TB, v artifact.Versions, name string) string {
 	t.Helper()
@@ -46,6 +49,11 @@ func Binary(t testing.TB, v artifact.Versions, name string) string {
 		t.Fatal(err)
 	}
 	version := strings.TrimPrefix(v.Of(name), "v")
+	if name == "etcdutl" {
+		version = release.Etcdutl(version)
+	} else if strings.HasPrefix(name, "etcd") && !release.EtcdModules.In(version) {
+		return testenv.InstallCondaForge(t, name, "etcd=="+version)
+	}
 	for _, f := range files {
 		if f.Present && f.Name == name && f.Arch == runtime.GOARCH && strings.TrimPrefix(f.Version, "v") == version {
 			return f.Path
@@ -64,7 +72,7 @@ func store(t testing.TB) *artifact.Store {
 	return s
 }
 
-// EtcdMinors returns the newest patch in the store of each minor version of etcd, oldest first.
+// EtcdMinors returns the newest patch in the store of each minor version of etcd from 3.5 on, oldest first.
 func EtcdMinors(t testing.TB) []artifact.Versions {
 	t.Helper()
 	files, err := store(t).List()
@@ -73,7 +81,7 @@ func EtcdMinors(t testing.TB) []artifact.Versions {
 	}
 	var versions []string
 	for _, f := range files {
-		if f.Present && f.Name == "etcd" && f.Arch == runtime.GOARCH && f.Source != artifact.Debian {
+		if f.Present && f.Name == "etcd" && f.Arch == runtime.GOARCH && f.Source != artifact.Debian && release.EtcdModules.In(f.Version) {
 			versions = append(versions, f.Version)
 		}
 	}

@@ -13,6 +13,8 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"quorate.dev/quorate/internal/config/release"
 )
 
 // Status is a member's own report of its state.
@@ -27,7 +29,7 @@ type Status struct {
 	Index       uint64 // last entry it has
 	Applied     uint64 // last entry it has applied
 	DBSize      int64
-	DBSizeInUse int64
+	DBSizeInUse int64    // 0 before etcd 3.4
 	Quota       int64    // the limit for DBSize, in bytes; 0 before etcd 3.6
 	Revision    int64    // of the data it has applied
 	Alarms      []Alarm  // the active alarms of all members
@@ -59,6 +61,9 @@ func (c *Client) Status(ctx context.Context) (s Status, err error) {
 		}
 		return nil
 	})
+	if err == nil && !release.EtcdFullStatus.In(s.Version) {
+		c.completeStatus(ctx, &s)
+	}
 	return s, err
 }
 

@@ -11,6 +11,8 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"quorate.dev/quorate/internal/config/release"
 )
 
 // ErrNotCaughtUp means that a learner is too far behind the leader to be promoted. Retry later.
@@ -45,7 +47,18 @@ func (m Member) HexID() string { return fmt.Sprintf("%x", m.ID) }
 
 // Members returns the member list by a linearizable read.
 func (c *Client) Members(ctx context.Context) ([]Member, error) {
-	return c.members(ctx, "list members")
+	list, err := c.members(ctx, "list members")
+	if err != nil {
+		return nil, err
+	}
+	version, err := c.version(ctx)
+	if err != nil || release.EtcdLinearizableMembers.In(version) {
+		return list, err
+	}
+	if err := c.Health(ctx); err != nil { // after that read, its own list is current
+		return nil, err
+	}
+	return c.MembersLocal(ctx)
 }
 
 // MembersLocal returns this member's own list, which may be stale but needs no quorum.
@@ -67,6 +80,9 @@ func (c *Client) members(ctx context.Context, doing string, opts ...clientv3.OpO
 // AddLearner adds a non-voting member by its peer URL. It is idempotent: an existing member is returned unchanged, and may be a
 // voter. Right after another change, it returns ErrNotSettled.
 func (c *Client) AddLearner(ctx context.Context, peerURL string) (m Member, err error) {
+	if err := c.requireLearners(ctx); err != nil {
+		return m, err
+	}
 	err = c.call(ctx, "add learner "+peerURL, func(ctx context.Context) error {
 		resp, err := c.Etcd.MemberAddAsLearner(ctx, []string{peerURL})
 		switch {

@@ -5,6 +5,7 @@
 set -u
 umask 077
 export NO_PROXY='*' no_proxy='*' # etcd is on this host
+export ETCDCTL_API=3             # not the default before etcd 3.4
 verb=$1
 shift
 
@@ -38,7 +39,7 @@ verify() {
 	expected=$(tail -c 32 -- "$1" | od -An -v -tx1 | tr -d ' \n') || return 1
 	[ "$actual" = "$expected" ] || { echo "it does not match its checksum: it was modified or corrupted after it was taken" >&2; return 1; }
 	if ! "$utl" version >/dev/null 2>&1; then # a broken etcdutl does not mean a broken snapshot
-		out=$(gently env ETCDCTL_API=3 "$ctl" snapshot status "$1" -w json 2>/dev/null | grep '^{.*"totalKey"' | tail -n 1)
+		out=$(gently "$ctl" snapshot status "$1" -w json 2>/dev/null | grep '^{.*"totalKey"' | tail -n 1)
 		echo "${out:-{\}}"
 		return
 	fi

@@ -29,6 +29,7 @@ type DiskData struct {
 	Position        // of its WAL; zero if unknown
 	Bytes    int64
 	Problem  string // why the database or the WAL cannot be read
+	V2       bool   // keys were written through the v2 API
 	log      string // the last WAL file
 }
 
@@ -98,6 +99,8 @@ func parseSurvey(out string) (d DiskData, err error) {
 		case "bytes":
 			d.There = true
 			d.Bytes, err = strconv.ParseInt(value, 10, 64)
+		case "v2":
+			d.V2 = true
 		case "log":
 			d.log = value
 		case "status":

@@ -8,6 +8,9 @@ d=$AT_ETCD_DATA/member
 echo "bytes $(stat -c %s $d/snap/db 2>/dev/null || echo 0)"
 for f in $d/wal/*.wal; do :; done
 [ ! -f "$f" ] || echo "log $f"
+# The v2 store is not in the database. Users' keys are below /1, in the newest Raft snapshot or in a PUT request in the log.
+for f in $d/snap/*.snap; do :; done
+if grep -qsaF '"Path":"/1/' "$f" || cat $d/wal/*.wal 2>/dev/null | tr -d '\000' | grep -qa "$(printf '\003PUT\032')./1/"; then echo v2; fi
 state=$(service_state "$UNIT_ETCD")
 metrics() {
 	curl --noproxy '*' -sf -m 5 "http://$IP_ETCD:$PORT_ETCD_METRICS/metrics" || # an adopted unit may have no such port

@@ -12,10 +12,18 @@ func (f From) In(version string) bool {
 const (
 	EtcdImageRevision       From = "3.3.15" // the image's tag ends in -0
 	EtcdFullStatus          From = "3.4.0"  // a member's status has its applied index, the space in use and the alarms
-	EtcdModules             From = "3.5.0"  // it can be built from its Go modules
-	EtcdLinearizableMembers From = "3.5.0"  // older members list the members without asking for a quorum
-	EtcdBumpRevision        From = "3.5.10" // etcdutl can raise the revision of restored data
+	EtcdLearners            From = OldestEtcdWithLearners
+	EtcdModules             From = "3.5.0"   // it can be built from its Go modules
+	EtcdLinearizableMembers From = "3.5.0"   // older members list the members without asking for a quorum
+	EtcdHealthParameters    From = "3.5.3"   // /health can exclude alarms, and check a member without quorum
+	EtcdBumpRevision        From = "3.5.10"  // etcdutl can raise the revision of restored data
+	EtcdFeatureGates        From = "3.6.0-0" // they replace the experimental flags
 )
+
+var etcdFlags = map[string]From{"log-level": "3.4.0", "experimental-watch-progress-notify-interval": "3.4.13", "tls-min-version": "3.5.8"}
+
+// EtcdHasFlag reports whether a version of etcd is known to have one of the flags that quorate sets.
+func EtcdHasFlag(version, flag string) bool { return etcdFlags[flag].In(version) }
 
 // CoreDNSSubdirectory is the first CoreDNS whose image is coredns/coredns:vVERSION instead of coredns:VERSION.
 const CoreDNSSubdirectory From = "1.8.0"

@@ -18,9 +18,6 @@ const OldestEtcdWithLearners = "3.4"
 // OldestCreatable is the oldest minor version for new clusters. Older clusters can only be adopted.
 const OldestCreatable = 33
 
-// OldestRestorableEtcd is the first etcd whose etcdutl can raise the revision of restored data.
-const OldestRestorableEtcd = "3.5.10"
-
 var (
 	//go:embed sets.txt
 	sets string

@@ -59,7 +59,6 @@ func (m *maker) checkCluster(r Report) {
 	m.checkExpiry(r.Certificates)
 	m.checkCAKeys()
 	m.checkEtcdDirs()
-	m.checkEtcdVersion()
 	m.checkPublished()
 	if m.EtcdErr != nil {
 		m.warn("", "hosts that run only etcd are missing from the file", "", "etcd's members could not be listed: %v", m.EtcdErr)
@@ -149,7 +148,8 @@ func (m *maker) checkControlPlane(x Machine, vip string) {
 			"the API server rejects anonymous requests to /readyz")
 	}
 	at := goal.LayoutOf(&m.file).Etcd
-	if _, pod := s.Manifest("etcd"); pod && m.cc.Etcd.External == nil &&
+	version, _, _ := strings.Cut(imageTag(s, "etcd"), "-") // an old member is also checked on its client port
+	if _, pod := s.Manifest("etcd"); pod && m.cc.Etcd.External == nil && release.EtcdHealthParameters.In(version) &&
 		!servesHTTP(s.Flag("etcd", "listen-metrics-urls"), strings.Trim(at.Local, "[]"), at.MetricsPort) {
 		m.warn(x.Name, "quorate cannot check this member's health, and starts nothing that depends on it",
 			"make that the first URL in --listen-metrics-urls", "the etcd static pod has no health endpoint at http://%s:%s", at.Local,

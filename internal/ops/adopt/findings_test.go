@@ -61,7 +61,7 @@ func TestLeftovers(t *testing.T) {
 	f.API.Kubeadm, f.API.PublishedServer = f.API.Kubeadm+"controlPlaneEndpoint: k8s.example.com\n", "https://10.0.0.11:6443"
 	f.Machines = append(f.Machines, Machine{Name: "pending", Node: &Node{Name: "pending"}, Seen: Seen{Err: errors.New("no address")}})
 	testenv.Contains(t, summary(t, f), "etcd runs with --force-new-cluster=true", "etcd.yaml.bak is a second manifest",
-		"etcd is version 3.5.9", "cluster-info has the server https://10.0.0.11:6443", "its Node has no IP address")
+		"cluster-info has the server https://10.0.0.11:6443", "its Node has no IP address")
 }
 
 func TestMembersWithNames(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
-	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/render/component"
@@ -50,16 +49,5 @@ func (m *maker) checkPublished() {
 	if is := m.API.PublishedServer; s.LoadBalancer.Kind == spec.ExternalBalancer && is != "" && is != "https://"+s.ControlPlaneEndpoint {
 		m.warn("", "the first plan is not empty, because it corrects that", "read the plan before you apply it",
 			"the ConfigMap cluster-info has the server %s, not the endpoint %s", is, s.ControlPlaneEndpoint)
-	}
-}
-
-// checkEtcdVersion warns about a managed etcd whose own tools cannot restore it.
-func (m *maker) checkEtcdVersion() {
-	i := slices.IndexFunc(m.Members, func(x Member) bool {
-		return x.Version != "" && release.Compare(x.Version, release.OldestRestorableEtcd) < 0
-	})
-	if i >= 0 && !m.file.Spec.Origins().EtcdUnmanaged() {
-		m.warn("", "quorate cannot restore or recover it with the tools of that version", "upgrade etcd to "+release.OldestRestorableEtcd+
-			" or newer", "etcd is version %s", m.Members[i].Version)
 	}
 }

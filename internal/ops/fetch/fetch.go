@@ -61,6 +61,7 @@ func (f Fetcher) All(ctx context.Context) (goal.Artifacts, error) {
 		n := f.Needed(arch)
 		report, done := f.Progress(a.Versions, artifact.Parts(n.Binaries, n.Set))
 		b := builder{ctx, store, src, a.Versions, arch, a.For(arch), report}
+		b.FallbackEtcdutl = f.fallbackEtcdutl(ctx, a.Versions, arch)
 		if err = b.build(f.File, n, goal.OwnBinaries(f.File)); err == nil {
 			b.PluginImages, err = f.pluginSet(ctx, a, arch, report)
 		}

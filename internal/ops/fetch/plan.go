@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -12,12 +13,16 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
-// Uploads reports whether a plan copies binaries or images to hosts.
+// Uploads reports whether a plan copies binaries or images to hosts, other than the maintenance timer's binary.
 func Uploads(p plan.Plan) bool {
 	kinds := []string{"spares"}
 	if !p.Want.Origins.Cloned(model.Kubelet) { // with hand-written units, these steps copy from other hosts
-		kinds = append(kinds, "binaries", "images", "keep")
+		kinds = append(kinds, "binaries", "images")
 	}
+	return hasStep(p, kinds...)
+}
+
+func hasStep(p plan.Plan, kinds ...string) bool {
 	return slices.ContainsFunc(p.Stages, func(st plan.Stage) bool {
 		return slices.ContainsFunc(st.Steps, func(s plan.Step) bool {
 			return slices.Contains(kinds, s.About().Kind)
@@ -25,13 +30,21 @@ func Uploads(p plan.Plan) bool {
 	})
 }
 
-// Required reports whether to call Fetcher.All before a plan runs. A plan that copies nothing proceeds without whatever the store
-// lacks, so that a repair needs no download.
-func Required(target engine.Target) bool {
-	if Uploads(target.Plan) {
-		return true
+// ForPlan adds to the result of Names what a plan needs. A plan that copies nothing proceeds without whatever the store lacks, so that a
+// repair needs no download.
+func (f Fetcher) ForPlan(ctx context.Context, a goal.Artifacts, p plan.Plan) (goal.Artifacts, error) {
+	switch {
+	case Uploads(p) || f.stored(a):
+		return f.All(ctx)
+	case hasStep(p, "keep"):
+		return f.timer(ctx, a)
 	}
-	list, err := Missing(target)
+	return a, nil
+}
+
+// stored reports whether All would find everything in the store.
+func (f Fetcher) stored(a goal.Artifacts) bool {
+	list, err := f.Missing(a)
 	return err == nil && len(list) == 0
 }
 

@@ -51,7 +51,8 @@ func supported(at layout.Layout, newHosts bool) error {
 
 // Prepare checks the request, chooses the data and the host, and plans the recovery. fetchArtifacts must pass the cluster's artifacts to
 // the engine; it is called only if they are needed to read etcd's data. Call Close once the recovery is over, even if Prepare fails.
-func (r *Request) Prepare(ctx context.Context, op apply.Operation, file *spec.Cluster, fetchArtifacts func() error) (*Prepared, error) {
+func (r *Request) Prepare(ctx context.Context, op apply.Operation, file *spec.Cluster,
+	fetchArtifacts func(newHosts bool) error) (*Prepared, error) {
 	if err := r.Supported(file); err != nil {
 		return nil, err
 	}
@@ -95,11 +96,11 @@ func (r *Request) observe(ctx context.Context, e *engine.Engine) (*observe.Obser
 // observeWithTools fetches the artifacts and observes an adopted cluster again. Its hosts may have etcd only as an image, and reading
 // their data requires etcd's binaries.
 func (r *Request) observeWithTools(ctx context.Context, e *engine.Engine, ob *observe.Observation,
-	fetchArtifacts func() error) (*observe.Observation, error) {
+	fetchArtifacts func(newHosts bool) error) (*observe.Observation, error) {
 	if err := supported(ob.Goal.Layout, onlyNewHosts(ob)); err != nil {
 		return nil, err
 	}
-	if err := fetchArtifacts(); err != nil {
+	if err := fetchArtifacts(onlyNewHosts(ob)); err != nil {
 		return nil, err
 	}
 	ob, err := e.Observe(ctx)

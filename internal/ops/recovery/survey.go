@@ -32,6 +32,7 @@ func Inspect(ctx context.Context, e *engine.Engine, ob *observe.Observation, hos
 		if ob.Etcd.Status[id].IsCorrupt() {
 			d.Problem = cmp.Or(d.Problem, differs)
 		}
+		d.Revision = cmp.Or(d.Revision, ob.Etcd.Status[id].Revision) // etcd 3.3 may have no metric for it
 		data[id] = d
 	}
 	return Survey{ob: ob, data: data, errs: errs, hosts: hosts}

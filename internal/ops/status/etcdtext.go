@@ -20,7 +20,7 @@ func (e Etcd) Text() string {
 	for _, m := range e.Members {
 		row := []string{string(m.Host), m.ID, "-", m.Role, m.state(), "-", "-", "-", "-", "-", "-"}
 		if m.Asked {
-			copy(row[5:], []string{fmt.Sprintf("%s (%s used)", size(m.DBSize), size(m.DBUsed)), "-", fmt.Sprint(m.Term), fmt.Sprint(m.Index),
+			copy(row[5:], []string{m.database(), "-", fmt.Sprint(m.Term), fmt.Sprint(m.Index),
 				fmt.Sprint(m.Applied), fmt.Sprint(m.Revision)})
 			row[2] = m.Version
 		}
@@ -82,5 +82,13 @@ func (m Member) row() []string {
 		return []string{string(m.Host), m.ID, m.Role, state, "-", "-", "-", "-"}
 	}
 	return []string{string(m.Host), m.ID, m.Role, state, fmt.Sprint(m.Term), fmt.Sprint(m.Index),
-		fmt.Sprintf("%s (%s used)", size(m.DBSize), size(m.DBUsed)), m.Version}
+		m.database(), m.Version}
+}
+
+// database describes the size of the database. etcd 3.3 does not report how much is in use.
+func (m Member) database() string {
+	if m.DBUsed == 0 {
+		return size(m.DBSize)
+	}
+	return fmt.Sprintf("%s (%s used)", size(m.DBSize), size(m.DBUsed))
 }

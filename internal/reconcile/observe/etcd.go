@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
@@ -163,4 +164,14 @@ func (v EtcdView) Leader() model.HostID {
 		}
 	}
 	return ""
+}
+
+// noLearners reports whether a member is too old for learners. If none responds, the cluster file's version decides.
+func (v EtcdView) noLearners(inFile string) bool {
+	for _, st := range v.Status {
+		if !release.EtcdLearners.In(st.Version) {
+			return true
+		}
+	}
+	return len(v.Status) == 0 && !release.EtcdLearners.In(inFile)
 }

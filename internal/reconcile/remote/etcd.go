@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/client/etcd/drain"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // StayingVoters are members of etcd that serve and are not about to leave. The leader comes last, because a snapshot slows the
@@ -25,6 +27,19 @@ func StayingVoters(e Env, but model.HostID) (ids []model.HostID) {
 		ids = append(slices.Delete(ids, i, i+1), e.Have.Leader)
 	}
 	return ids
+}
+
+// Members returns etcd's member list for a host that joins. Without learners, there may be no quorum until that host has started, so it
+// gets the observed list.
+func Members(ctx context.Context, e Env) ([]etcd.Member, error) {
+	if e.Have.NoLearners && e.Have.Hosts[e.ID()].Etcd.Member.Is(model.Unstarted) {
+		return lists.Map(slices.Sorted(maps.Keys(e.Listed)), func(id model.HostID) etcd.Member { return e.Listed[id] }), nil
+	}
+	c, err := e.Etcd(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return c.Members(ctx)
 }
 
 func Leader(ctx context.Context, e Env, c *etcd.Client) (model.HostID, error) {

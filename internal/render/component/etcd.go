@@ -27,7 +27,7 @@ type EtcdConfig struct {
 	Self      topology.Node   // this member
 	Members   []topology.Node // all members, including Self
 	State     etcd.State
-	Version   string            // spec.artifacts.versions.etcd; "": 3.6 or later
+	Version   string            // of etcd; "": 3.6 or later
 	ExtraArgs map[string]string // spec.components.etcd.extraArgs; package spec has rejected reserved flags
 	Env       []string          // extra unit file lines that set the user's environment variables
 }
@@ -61,8 +61,9 @@ func Etcd(c EtcdConfig) service.Service {
 // etcdOfHost renders the member of a host, always with the initial cluster state "existing". Only the bootstrap step overrides that, in a
 // file that does not survive a reboot, so that a member that has lost its data never starts a new, empty cluster.
 func etcdOfHost(in Inputs) (service.Service, error) {
+	version := cmp.Or(in.Spec.Artifacts.Versions["etcd"], release.Set(in.Spec.Kubernetes.Version)["etcd"])
 	return Etcd(EtcdConfig{Layout: in.Layout, Cluster: in.Cluster, Self: in.Self, Members: in.Members,
-		State: etcd.Existing, Version: in.Spec.Artifacts.Versions["etcd"], ExtraArgs: in.extra("etcd"), Env: in.environment("etcd")}), nil
+		State: etcd.Existing, Version: version, ExtraArgs: in.extra("etcd"), Env: in.environment("etcd")}), nil
 }
 
 // EtcdInitialEnv returns the environment file that etcd reads only while its data directory is empty. It is kept up to date anyway,
@@ -123,7 +124,7 @@ WantedBy=multi-user.target
 func EtcdArgs(c EtcdConfig) []string {
 	self, at, keys := c.Self, c.Layout.Etcd, c.Layout.PKI
 	corruption, notify := [2]string{"feature-gates", corruptionGate + "=true"}, "watch-progress-notify-interval"
-	if release.Series(c.Version) == "3.5" {
+	if !release.EtcdFeatureGates.In(c.Version) {
 		corruption, notify = [2]string{"experimental-initial-corrupt-check", "true"}, "experimental-"+notify
 	}
 	own := [][2]string{
@@ -149,6 +150,7 @@ func EtcdArgs(c EtcdConfig) []string {
 		{notify, "5s"}, // for consistent reads from the API server's cache, as kubeadm has it
 		{"log-level", "info"},
 	}
+	own = lists.Where(own, func(f [2]string) bool { return release.EtcdHasFlag(c.Version, f[0]) })
 	extra := maps.Clone(c.ExtraArgs)
 	var out []string
 	for _, f := range own {

@@ -52,7 +52,7 @@ func (j Job) Run(ctx context.Context) (*Result, error) {
 		spare = etcd.MinSpareDisk
 	}
 	// etcd writes the new database next to the old one.
-	if err := j.Disk.Require(m.Status.DBSizeInUse*11/10 + spare); err != nil {
+	if err := j.Disk.Require(cmp.Or(m.Status.DBSizeInUse, m.Status.DBSize)*11/10 + spare); err != nil {
 		return nil, fmt.Errorf("%s: %w to defragment; free up space first", j.Host, err)
 	}
 	others := lists.Where(all, func(o Member) bool { return o.ID != m.ID && all.trouble(o) == "" })

@@ -26,11 +26,7 @@ func InitialCluster(ctx context.Context, e remote.Env, h *goal.Host) (etcd.State
 	if e.Have.Hosts[e.ID()].Etcd.Data.Is(true) {
 		return etcd.Existing, e.Goal.Base.EtcdMembers, nil // it resumes from its data
 	}
-	c, err := e.Etcd(ctx)
-	if err != nil {
-		return "", nil, err
-	}
-	list, err := c.Members(ctx)
+	list, err := remote.Members(ctx, e)
 	if err != nil {
 		return "", nil, err
 	}

@@ -86,11 +86,7 @@ func withInitialCluster(ctx context.Context, e remote.Env, r change.Request, u e
 	if !lacks {
 		return u.SetList(flag, left...)
 	}
-	c, err := e.Etcd(ctx)
-	if err != nil {
-		return u, err
-	}
-	list, err := c.Members(ctx)
+	list, err := remote.Members(ctx, e)
 	if err != nil {
 		return u, err
 	}

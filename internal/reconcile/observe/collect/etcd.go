@@ -73,10 +73,10 @@ func (o *Observer) queryEtcd(ctx context.Context, ob *observe.Observation, share
 	ctx, cancel := context.WithTimeout(ctx, 12*time.Second)
 	defer cancel()
 	o.statuses(ctx, &v, query, shared, hurry)
-	// Prefer members that have quorum, and among them those that returned a status.
+	// Prefer members that have quorum, and among them those that returned a status. An old learner passes the health check too.
 	rank := func(id model.HostID) int {
-		_, serves := v.Status[id]
-		return 2*model.Ordinal(!ob.Facts[id].EtcdHealth) + model.Ordinal(!serves)
+		st, serves := v.Status[id]
+		return 2*model.Ordinal(!ob.Facts[id].EtcdHealth || st.Learner) + model.Ordinal(!serves)
 	}
 	slices.SortStableFunc(query, func(a, b model.HostID) int { return rank(a) - rank(b) })
 	for _, id := range query {

@@ -163,6 +163,7 @@ func (o *Observer) gather(ctx context.Context, ids []model.HostID, wait waiting)
 	out.Supersede()
 	keys := o.keys(ctx, out)
 	o.queryUnmanagedEtcd(ctx, out, keys.Shared)
+	o.recheckOldEtcd(ctx, out, keys.Shared)
 	var wg sync.WaitGroup
 	wg.Go(func() { out.Tried = o.testEndpoint(ctx, out, keys.Shared, ids) })
 	wg.Go(func() { out.Etcd = o.queryEtcd(ctx, out, keys.Shared, wait != waiting{}) })

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"path"
@@ -60,19 +61,23 @@ func checkEtcdutl(ctx context.Context, h host.Host, at layout.Layout) error {
 			binary, strings.TrimRight(failure, ": "))
 	}
 	return host.Errorf(h.Name(), "%s is older than %s, and cannot keep revisions from going back; replace it with the etcdutl "+
-		"of a newer 3.5 release, then run the same command again", binary, release.OldestRestorableEtcd)
+		"of a newer 3.5 release, then run the same command again", binary, release.EtcdBumpRevision)
 }
 
-// etcdBinaries returns quorate's own etcd binaries for the step's host.
+// etcdBinaries returns quorate's own etcd binaries for the step's host, as far as they were fetched.
 func etcdBinaries(e remote.Env) []artifact.File {
 	return lists.Where(e.Goal.Host(e.ID()).Built.Binaries, func(f artifact.File) bool {
-		return slices.Contains(goal.EtcdBinaries, f.Name)
+		return slices.Contains(goal.EtcdBinaries, f.Name) && f.SHA256 != ""
 	})
 }
 
 // LinkEtcdTools installs quorate's own etcd binaries as the host's tools.
 func LinkEtcdTools(ctx context.Context, e remote.Env) error {
-	return remote.PlaceAndLink(ctx, e, etcdBinaries(e), func(name string) string { return path.Join(e.Goal.Layout.Own.Tools, name) })
+	return linkTools(ctx, e, etcdBinaries(e))
+}
+
+func linkTools(ctx context.Context, e remote.Env, files []artifact.File) error {
+	return remote.PlaceAndLink(ctx, e, files, func(name string) string { return path.Join(e.Goal.Layout.Own.Tools, name) })
 }
 
 // linkUnitTools uses the tools that are installed with an adopted etcd unit, which may be unable to read data from another version's
@@ -93,10 +98,38 @@ func linkUnitTools(ctx context.Context, e remote.Env) error {
 		}
 		links = append(links, path.Join(e.Goal.Layout.Own.Tools, name), p.Path, "")
 	}
-	if len(found) < 3 {
-		return host.Errorf(e.Host.Name(), "etcdctl or etcdutl is missing; install both from the release of etcd that runs there, beside "+
-			"its binary, then run the same command again. etcd 3.4 has no etcdutl, and must be restored with etcdctl")
+	if _, err = remote.Sh(ctx, e, "link etcd's tools", remote.LinkScript, links...); err != nil {
+		return err
 	}
-	_, err = remote.Sh(ctx, e, "link etcd's tools", remote.LinkScript, links...)
-	return err
+	return completeUnitTools(ctx, e, lists.Map(found, func(b sibling.Binary) string { return path.Base(b.Path) }))
+}
+
+// completeUnitTools provides a newer etcdutl to a unit whose release has none that can raise the revision. has names the linked binaries.
+func completeUnitTools(ctx context.Context, e remote.Env, has []string) error {
+	missing := func(name string) error {
+		return host.Errorf(e.Host.Name(), "%s is missing; install it from the release of etcd that runs there, beside its binary, then run "+
+			"the same command again", name)
+	}
+	if !slices.Contains(has, "etcdctl") {
+		return missing("etcdctl")
+	}
+	unusable := missing("etcdutl")
+	if slices.Contains(has, "etcdutl") {
+		unusable = checkEtcdutl(ctx, e.Host, e.Goal.Layout)
+	}
+	fetch := e.Goal.Host(e.ID()).Built.FallbackEtcdutl
+	if unusable == nil || fetch == nil {
+		return unusable
+	}
+	version, err := remote.Sh(ctx, e, "read etcd's version",
+		e.Goal.Layout.Script(`ETCD_UNSUPPORTED_ARCH=arm64 $AT_TOOLS/etcd --version | sed -n 's/^etcd Version: //p'`))
+	if err != nil || release.EtcdBumpRevision.In(version) {
+		return cmp.Or(err, unusable)
+	}
+	files, err := fetch()
+	if err != nil {
+		return host.Errorf(e.Host.Name(), "etcd %s needs the etcdutl of %s, which you can also install beside its binary: %w", version,
+			release.FallbackEtcdutl, err)
+	}
+	return linkTools(ctx, e, files)
 }

@@ -12,19 +12,25 @@ func Rule(have *model.Host, at precond.Host, c model.Cluster) []plan.Step {
 	}
 	m, known := have.Etcd.Member.Get()
 	data, seen := have.Etcd.Data.Get()
+	as := "as a learner"
+	if c.NoLearners {
+		as = "as a new member"
+	}
 	switch {
 	case !known || !seen:
 		return nil
-	case m == model.Voter && !data, m == model.Unstarted && !data && have.Etcd.Bootstrapped.Is(true):
-		return []plan.Step{RemoveMember{Host: at, Reason: "its data is gone; an empty member must rejoin as a learner"}}
+	case m == model.Voter && !data, m == model.Unstarted && !data && have.Etcd.Bootstrapped.Is(true) && !c.NoLearners:
+		return []plan.Step{RemoveMember{Host: at, Reason: "its data is gone; an empty member must rejoin " + as}}
 	case m != model.NoMember && have.Etcd.Damaged:
-		return []plan.Step{RemoveMember{Host: at, Reason: "its data is damaged; it rejoins as a learner"}}
+		return []plan.Step{RemoveMember{Host: at, Reason: "its data is damaged; it rejoins " + as}}
 	case m != model.NoMember && have.Etcd.DataLost:
-		return []plan.Step{RemoveMember{Host: at, Reason: "part of its write-ahead log is lost; it rejoins as a learner"}}
+		return []plan.Step{RemoveMember{Host: at, Reason: "part of its write-ahead log is lost; it rejoins " + as}}
 	case m == model.NoMember && data:
 		return []plan.Step{SetAside{Host: at}}
 	case m == model.NoMember && !have.Etcd.Bootstrapped.Is(true):
 		return []plan.Step{MarkJoining{at}}
+	case m == model.NoMember && c.NoLearners:
+		return []plan.Step{AddVoter{at}}
 	case m == model.NoMember:
 		return []plan.Step{AddLearner{at}}
 	case m == model.Learner:

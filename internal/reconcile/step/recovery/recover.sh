@@ -2,6 +2,8 @@
 set -eu
 umask 077
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+export ETCDCTL_API=3 # not the default before etcd 3.4
+[ "$(uname -m)" != aarch64 ] || export ETCD_UNSUPPORTED_ARCH=arm64 # etcd before 3.5 exits without it
 bin=$AT_BIN data=$AT_ETCD_DATA record=$AT_RECOVERY copy=$AT_RESTORE
 [ -x $bin/etcdutl ] || bin=$AT_TOOLS
 old=$data/.quorate-old new=$data/.quorate-new staged=$data/.quorate-recovery

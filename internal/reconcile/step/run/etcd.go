@@ -70,10 +70,13 @@ func (s Step) canStartMember(c model.Cluster, h model.Host) error {
 		return plan.OperatorError{Err: c.ControlPlaneLost()}
 	case !c.Bootstrapped():
 		return s.bootstrapReady(c)
-	case member.Is(model.Unstarted) && h.Etcd.Bootstrapped.Is(false):
+	case c.AwaitsFirstStart(&h):
 		return nil
 	case !c.Quorum(""):
 		return precond.NoQuorum(c, ", and this member has no data: bring another member back, or restore a snapshot")
+	}
+	if c.NoLearners {
+		return errors.New("it must be added to etcd first")
 	}
 	return errors.New("it joins as a learner first")
 }
