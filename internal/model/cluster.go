@@ -17,6 +17,8 @@ type Cluster struct {
 	Leader HostID
 	// NoLearners is set if etcd is so old that members can only join as voters.
 	NoLearners bool
+	// NoFirstLearner is set if etcd cannot promote a learner while it has a single voter.
+	NoFirstLearner bool
 	// Conflict describes why the hosts disagree about which cluster this is.
 	Conflict string
 	// Addons are the objects applied to the cluster, keyed by the name of their group.

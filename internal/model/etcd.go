@@ -36,7 +36,21 @@ func (c Cluster) Learner() (HostID, bool) {
 	return "", false
 }
 
-// AwaitsFirstStart reports whether a voter may start without data: it is an initial member, or has been added to an etcd without learners.
+// AwaitsFirstStart reports whether a voter may start without data: it is an initial member, or could not join as a learner.
 func (c Cluster) AwaitsFirstStart(h *Host) bool {
-	return h.Etcd.Member.Is(Unstarted) && (h.Etcd.Bootstrapped.Is(false) || c.NoLearners)
+	return h.Etcd.Member.Is(Unstarted) && (h.Etcd.Bootstrapped.Is(false) || c.JoinsAsVoter())
+}
+
+// JoinsAsVoter reports whether etcd is too old for its next member to join as a learner.
+func (c Cluster) JoinsAsVoter() bool {
+	if c.NoLearners || !c.NoFirstLearner {
+		return c.NoLearners
+	}
+	voters := 0
+	for _, id := range c.critical {
+		if c.Hosts[id].Etcd.Member.Is(Voter) {
+			voters++
+		}
+	}
+	return voters == 1
 }

@@ -140,7 +140,10 @@ func newMember(t testing.TB, version artifact.Versions) *member {
 	address := fmt.Sprintf("127.%d.%d.%d", 192+os.Getpid()/250%60, os.Getpid()%250, n%250+1)
 	m := &member{version: version, name: fmt.Sprint("m", n), dir: filepath.Join(t.TempDir(), "data"), process: process{t: t},
 		url: "http://" + net.JoinHostPort(address, "23790"), peer: "http://" + net.JoinHostPort(address, "23800"),
-		flags: []string{"--unsafe-no-fsync", "--heartbeat-interval=10", "--election-timeout=100"}}
+		flags: []string{"--heartbeat-interval=10", "--election-timeout=100"}}
+	if !slices.Contains(artifacttest.OldEtcd, version) {
+		m.flags = append(m.flags, "--unsafe-no-fsync", "--log-level=warn")
+	}
 	m.Client = testenv.Must(dial(m.url))
 	t.Cleanup(func() { m.Close() })
 	return m
@@ -165,7 +168,7 @@ func (m *member) identity(others ...*member) []string {
 
 func (m *member) start(others ...*member) *member {
 	m.process = spawn(m.t, exec.Command(artifacttest.Binary(m.t, m.version, "etcd"), slices.Concat(m.identity(others...), m.flags,
-		[]string{"--listen-peer-urls=" + m.peer, "--listen-client-urls=" + m.url, "--advertise-client-urls=" + m.url, "--log-level=warn"})...))
+		[]string{"--listen-peer-urls=" + m.peer, "--listen-client-urls=" + m.url, "--advertise-client-urls=" + m.url})...))
 	return m
 }
 

@@ -22,7 +22,7 @@ import (
 // TestReplayEqualsEtcd writes at random while two recorders are killed at random. Every sampled revision must replay to exactly what
 // etcd had, unless the test compacted it away while both were down; then it must be refused.
 func TestReplayEqualsEtcd(t *testing.T) {
-	for _, version := range artifacttest.EtcdMinors(t) {
+	for _, version := range append(artifacttest.EtcdMinors(t), artifacttest.OldEtcd[:2]...) {
 		for _, seed := range testenv.Seeds(t, 1, 10) {
 			t.Run(fmt.Sprintf("%s/%d", version.Etcd, seed), func(t *testing.T) {
 				t.Parallel()

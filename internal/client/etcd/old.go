@@ -44,7 +44,7 @@ func (c *Client) requireLearners(ctx context.Context) error {
 	return err
 }
 
-// AddVoter adds a voting member to an etcd without learners, unless it exists. A single member has no quorum until the new one starts.
+// AddVoter adds a voting member, unless it exists. A single member has no quorum until the new one starts.
 func (c *Client) AddVoter(ctx context.Context, peerURL string) error {
 	return c.call(ctx, "add member "+peerURL, func(ctx context.Context) error {
 		_, err := c.Etcd.MemberAdd(ctx, []string{peerURL})

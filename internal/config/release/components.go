@@ -13,6 +13,7 @@ const (
 	EtcdImageRevision       From = "3.3.15" // the image's tag ends in -0
 	EtcdFullStatus          From = "3.4.0"  // a member's status has its applied index, the space in use and the alarms
 	EtcdLearners            From = OldestEtcdWithLearners
+	EtcdFirstLearner        From = "3.4.4"   // a single voter can promote a learner (etcd#11640)
 	EtcdModules             From = "3.5.0"   // it can be built from its Go modules
 	EtcdLinearizableMembers From = "3.5.0"   // older members list the members without asking for a quorum
 	EtcdHealthParameters    From = "3.5.3"   // /health can exclude alarms, and check a member without quorum

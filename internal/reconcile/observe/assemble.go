@@ -29,7 +29,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 		o.Shared = nil // issue nothing from either set of keys
 	}
 	c.Conflict, c.Leader = cmp.Or(c.Conflict, o.Etcd.Conflict, o.API.Conflict), o.Etcd.Leader()
-	c.NoLearners = o.Etcd.noLearners(o.Goal.Artifacts.Versions.Etcd)
+	c.NoLearners, c.NoFirstLearner = o.learnerLimits()
 	c.CAsCreated, c.Generations = keys.created(g), keys.generations()
 	for id, f := range o.Facts {
 		w, wanted := g.Want.Hosts[id]

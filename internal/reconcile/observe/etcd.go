@@ -166,12 +166,11 @@ func (v EtcdView) Leader() model.HostID {
 	return ""
 }
 
-// noLearners reports whether a member is too old for learners. If none responds, the cluster file's version decides.
-func (v EtcdView) noLearners(inFile string) bool {
-	for _, st := range v.Status {
-		if !release.EtcdLearners.In(st.Version) {
-			return true
-		}
+// learnerLimits reports what the oldest member cannot do. If none responds, the cluster file's version decides.
+func (ob *Observation) learnerLimits() (noLearners, noFirstLearner bool) {
+	oldest := ob.Goal.Artifacts.Versions.Etcd
+	if all := slices.Collect(maps.Values(ob.Etcd.Status)); len(all) > 0 {
+		oldest = slices.MinFunc(all, func(a, b etcd.Status) int { return release.Compare(a.Version, b.Version) }).Version
 	}
-	return len(v.Status) == 0 && !release.EtcdLearners.In(inFile)
+	return !release.EtcdLearners.In(oldest), !release.EtcdFirstLearner.In(oldest)
 }

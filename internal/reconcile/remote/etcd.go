@@ -29,10 +29,14 @@ func StayingVoters(e Env, but model.HostID) (ids []model.HostID) {
 	return ids
 }
 
-// Members returns etcd's member list for a host that joins. Without learners, there may be no quorum until that host has started, so it
-// gets the observed list.
+// addedAsVoter reports whether the step's host has joined etcd as a voter, so that there may be neither quorum nor an API until it starts.
+func (e Env) addedAsVoter() bool {
+	return e.Have.JoinsAsVoter() && e.Have.Hosts[e.ID()].Etcd.Member.Is(model.Unstarted)
+}
+
+// Members returns etcd's member list for a host that joins.
 func Members(ctx context.Context, e Env) ([]etcd.Member, error) {
-	if e.Have.NoLearners && e.Have.Hosts[e.ID()].Etcd.Member.Is(model.Unstarted) {
+	if e.addedAsVoter() {
 		return lists.Map(slices.Sorted(maps.Keys(e.Listed)), func(id model.HostID) etcd.Member { return e.Listed[id] }), nil
 	}
 	c, err := e.Etcd(ctx)

@@ -18,6 +18,11 @@ func KubeadmConfig(ctx context.Context, e Env) ([]byte, error) {
 	if !e.Goal.Layout.Origins.AdoptedKubeadm() {
 		return nil, nil
 	}
+	if e.addedAsVoter() {
+		if text, err := e.Host.ReadFile(ctx, KubeadmCopy(e)); err == nil {
+			return text, nil
+		}
+	}
 	c, err := e.API(ctx)
 	if err != nil {
 		if text, err := RestoredKubeadm(ctx, e); err == nil {
@@ -50,7 +55,8 @@ func RunPhases(ctx context.Context, e Env, config []byte, phases ...[]string) ([
 	return last.Stdout, err
 }
 
-// KubeadmCopy returns where the survivor keeps kubeadm's configuration until the restore ends. recover.sh removes it.
+// KubeadmCopy returns where the survivor keeps kubeadm's configuration until the restore ends. recover.sh removes it. A host that
+// joins etcd as a voter gets a copy there too.
 func KubeadmCopy(e Env) string { return e.Goal.Layout.Own.Restore + ".kubeadm" }
 
 // RestoredKubeadm reads KubeadmCopy from the survivor.

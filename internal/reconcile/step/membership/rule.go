@@ -13,13 +13,13 @@ func Rule(have *model.Host, at precond.Host, c model.Cluster) []plan.Step {
 	m, known := have.Etcd.Member.Get()
 	data, seen := have.Etcd.Data.Get()
 	as := "as a learner"
-	if c.NoLearners {
+	if c.NoFirstLearner {
 		as = "as a new member"
 	}
 	switch {
 	case !known || !seen:
 		return nil
-	case m == model.Voter && !data, m == model.Unstarted && !data && have.Etcd.Bootstrapped.Is(true) && !c.NoLearners:
+	case m == model.Voter && !data, m == model.Unstarted && !data && have.Etcd.Bootstrapped.Is(true) && !c.JoinsAsVoter():
 		return []plan.Step{RemoveMember{Host: at, Reason: "its data is gone; an empty member must rejoin " + as}}
 	case m != model.NoMember && have.Etcd.Damaged:
 		return []plan.Step{RemoveMember{Host: at, Reason: "its data is damaged; it rejoins " + as}}
@@ -29,10 +29,12 @@ func Rule(have *model.Host, at precond.Host, c model.Cluster) []plan.Step {
 		return []plan.Step{SetAside{Host: at}}
 	case m == model.NoMember && !have.Etcd.Bootstrapped.Is(true):
 		return []plan.Step{MarkJoining{at}}
-	case m == model.NoMember && c.NoLearners:
+	case m == model.NoMember && c.JoinsAsVoter():
 		return []plan.Step{AddVoter{at}}
 	case m == model.NoMember:
 		return []plan.Step{AddLearner{at}}
+	case m == model.Learner && c.JoinsAsVoter():
+		return []plan.Step{RemoveMember{Host: at, Reason: "this version of etcd cannot promote it; it rejoins as a voter"}}
 	case m == model.Learner:
 		return []plan.Step{Promote{at}}
 	}

@@ -70,6 +70,7 @@ type oldEtcd struct {
 	tls                *tls.Config
 	c                  *etcd.Client
 	kill               func()
+	hadLearner         bool
 }
 
 func newOldEtcd(t *testing.T, v artifact.Versions, replayAt string) *oldEtcd {
@@ -143,7 +144,8 @@ func (o *oldEtcd) replace(token string, snapshot ...string) {
 	vars := strings.ReplaceAll("AT_MANIFESTS=@ CLIENT_CERT=@/crt CLIENT_KEY=@/key SERVER_CERT=@/crt SERVER_KEY=@/key PEER_CERT=@/crt "+
 		"PEER_KEY=@/key IP_LOOPBACK="+o.replayAt+"\nsystemctl() { echo inactive; }\nsync() { :; }\n", "@", o.dir)
 	args := append([]string{"stage", "id", "cp1", o.peer, token, "1000"}, snapshot...)
-	if out := o.sh(recoverVerbs(o.at, vars+recoverScript), args...); out != "" {
+	// Before 3.4.14, --force-new-cluster panics on a log that adds a learner (etcd#12288), so only the database is used.
+	if out := o.sh(recoverVerbs(o.at, vars+recoverScript), args...); out != map[bool]string{true: "bare\n"}[o.hadLearner] {
 		o.t.Errorf("recover.sh printed %q", out)
 	}
 	testenv.Check(o.t, os.RemoveAll(o.at.Etcd.Member()), os.Rename(o.at.Etcd.Data+"/.quorate-recovery-id/member", o.at.Etcd.Member()))
@@ -155,13 +157,18 @@ func (o *oldEtcd) replace(token string, snapshot ...string) {
 }
 
 func (o *oldEtcd) join(name string) (*etcd.Client, func()) {
-	peer, learners := "http://"+testenv.FreeAddress(o.t).String(), release.EtcdLearners.In(o.version)
-	m, err := o.c.AddLearner(o.t.Context(), peer)
-	if !learners {
+	peer, learners := "http://"+testenv.FreeAddress(o.t).String(), release.EtcdFirstLearner.In(o.version)
+	if !release.EtcdLearners.In(o.version) {
+		_, err := o.c.AddLearner(o.t.Context(), peer)
 		testenv.Contains(o.t, fmt.Sprint(err), "has no learners")
-		err = o.c.AddVoter(o.t.Context(), peer)
 	}
-	testenv.Check(o.t, err)
+	var m etcd.Member
+	if o.hadLearner = learners; learners {
+		m = testenv.Must(o.c.AddLearner(o.t.Context(), peer))
+	} else {
+		testenv.Check(o.t, o.c.AddVoter(o.t.Context(), peer))
+		o.listsOnlyLocally()
+	}
 	c, kill := o.start(name, testenv.FreeAddress(o.t).String(), peer, "--initial-cluster-state=existing",
 		"--initial-cluster=cp1="+o.peer+","+name+"="+peer)
 	if learners {

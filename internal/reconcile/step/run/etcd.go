@@ -75,7 +75,7 @@ func (s Step) canStartMember(c model.Cluster, h model.Host) error {
 	case !c.Quorum(""):
 		return precond.NoQuorum(c, ", and this member has no data: bring another member back, or restore a snapshot")
 	}
-	if c.NoLearners {
+	if c.JoinsAsVoter() {
 		return errors.New("it must be added to etcd first")
 	}
 	return errors.New("it joins as a learner first")
