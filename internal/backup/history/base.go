@@ -30,7 +30,7 @@ func (e StorageVersionError) Error() string {
 }
 
 // knownVersions are the storage versions of etcd whose layout Replay is tested with.
-var knownVersions = []string{"3.5", "3.6", "3.7"}
+var knownVersions = []string{"3.3", "3.4", "3.5", "3.6", "3.7"}
 
 // checkVersion refuses a database whose layout may differ. Before 3.6, etcd stored only the version of the cluster.
 func checkVersion(db *etcd.Database) error {
