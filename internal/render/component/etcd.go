@@ -61,7 +61,8 @@ func Etcd(c EtcdConfig) service.Service {
 // etcdOfHost renders the member of a host, always with the initial cluster state "existing". Only the bootstrap step overrides that, in a
 // file that does not survive a reboot, so that a member that has lost its data never starts a new, empty cluster.
 func etcdOfHost(in Inputs) (service.Service, error) {
-	version := cmp.Or(in.Spec.Artifacts.Versions["etcd"], release.Set(in.Spec.Kubernetes.Version)["etcd"])
+	kubernetes := in.Spec.Kubernetes.Version
+	version := cmp.Or(in.Spec.VersionOverrides(kubernetes)["etcd"], release.Set(kubernetes)["etcd"])
 	return Etcd(EtcdConfig{Layout: in.Layout, Cluster: in.Cluster, Self: in.Self, Members: in.Members,
 		State: etcd.Existing, Version: version, ExtraArgs: in.extra("etcd"), Env: in.environment("etcd")}), nil
 }

@@ -24,7 +24,8 @@ func (o *Observer) recheckOldEtcd(ctx context.Context, ob *observe.Observation, 
 	old := !release.EtcdHealthParameters.In(ob.Goal.Artifacts.Versions.Etcd) // the file need not have the version of an adopted unit
 	ids := lists.Where(ob.IDs(), func(id model.HostID) bool {
 		f := ob.Facts[id]
-		return f.Err == nil && f.Up(model.Etcd) && !f.EtcdLocal && !f.EtcdHealth && !f.Superseded && !ob.Pending[id] && (old || !f.EtcdTimedOut)
+		return f.Err == nil && f.Up(model.Etcd) && !f.EtcdLocal && !f.EtcdHealth && !f.Superseded && !ob.Pending[id] &&
+			(old || !f.EtcdTimedOut)
 	})
 	facts := lists.Map(ids, func(id model.HostID) inspect.Facts { return ob.Facts[id] })
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)

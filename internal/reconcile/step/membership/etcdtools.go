@@ -107,8 +107,8 @@ func linkUnitTools(ctx context.Context, e remote.Env) error {
 // completeUnitTools provides a newer etcdutl to a unit whose release has none that can raise the revision. has names the linked binaries.
 func completeUnitTools(ctx context.Context, e remote.Env, has []string) error {
 	missing := func(name string) error {
-		return host.Errorf(e.Host.Name(), "%s is missing; install it from the release of etcd that runs there, beside its binary, then run "+
-			"the same command again", name)
+		return host.Errorf(e.Host.Name(), "%s is missing; install it from the release of etcd that runs there, beside its binary, "+
+			"then run the same command again", name)
 	}
 	if !slices.Contains(has, "etcdctl") {
 		return missing("etcdctl")
