@@ -41,7 +41,7 @@ func testAdoptUnits(t *testing.T, c *cluster) {
 	}
 	run(t, c.dir, "etcd", "snapshot", "save", "-f", c.File).want(t, 0)
 	c.usesHandmade(t, "cp1")
-	c.shrinksHandmade(t)
+	c.shrinksHandmade(t, c.on(t, "w1", `/opt/k8s/bin/ctr -n k8s.io images ls -q | grep /pause: | head -n 1`))
 }
 
 // handKubectl runs the kubectl of a cluster with hand-written units.
@@ -58,9 +58,8 @@ func (c *cluster) usesHandmade(t *testing.T, through string) {
 }
 
 // shrinksHandmade removes two of three control plane nodes.
-func (c *cluster) shrinksHandmade(t *testing.T) {
+func (c *cluster) shrinksHandmade(t *testing.T, image string) {
 	t.Helper()
-	image := c.on(t, "w1", `/opt/k8s/bin/ctr -n k8s.io images ls -q | grep /pause: | head -n 1`)
 	c.on(t, "cp1", handKubectl, "create", "deployment", "web", "--image="+image)
 	files := map[string]string{}
 	const named = `cat /etc/systemd/system/kube-*.service /data/k8s/kube-nginx/kube-nginx.conf`

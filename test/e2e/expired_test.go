@@ -63,7 +63,6 @@ sed -i -E "s,(client-certificate|client-key)-data: .*,\1: $PWD/kubelet-client-cu
 // a power cut. It then applies the file.
 func (c *cluster) adoptsExpired(t *testing.T, healthy, afterwards string) {
 	t.Helper()
-	hosts := c.of("")
 	adopt := func(from string) {
 		t.Helper()
 		if got := c.adoptInto(t, from, "expired certificates"); got != healthy {
@@ -71,18 +70,24 @@ func (c *cluster) adoptsExpired(t *testing.T, healthy, afterwards string) {
 		}
 	}
 	adopt("read from etcd at")
-	for _, h := range hosts {
-		c.power(t, h, false)
-	}
-	for _, h := range hosts {
-		c.power(t, h, true)
-	}
+	c.powerCut(t)
 	eventually(t, "etcd has begun", func() error { _, err := c.try(t.Context(), "cp1", "pidof etcd"); return err })
 	adopt(afterwards)
 	t.Log(run(t, c.dir, "status").want(t, 1).says(t, "have expired: run quorate plan").out)
 	r := c.apply(t).want(t, 0)
 	if t.Log(r.out, r.err); strings.Contains(r.out+r.err, "FAILED") {
 		t.Error("a step has failed")
+	}
+}
+
+// powerCut switches all hosts off, and on again.
+func (c *cluster) powerCut(t *testing.T) {
+	t.Helper()
+	for _, h := range c.of("") {
+		c.power(t, h, false)
+	}
+	for _, h := range c.of("") {
+		c.power(t, h, true)
 	}
 }
 

@@ -254,6 +254,12 @@ var scenarios = []scenario{
 	{"etcd-minor-external", inRelease, 150, hosts(1, 0, "--etcd", "3").isolated("far"), nil, testEtcdMinorExternal, upgrading},
 	{"etcd-minor-units", inRelease, 180, hosts(3, 1).isolated("far"), nil, testEtcdMinorUnits, upgrading},
 
+	// Before a release: old clusters on Docker. The first run of neglected compiles Kubernetes 1.26 to 1.28.
+	{"old-kubeadm", inRelease, 480, withDocker(4, 1), nil, testOldKubeadm, adoption},
+	{"old-units", inRelease, 240, withDocker(3, 1), nil, testOldUnits, handWritten},
+	{"old-in-place", inRelease, 480, withDocker(1, 1), nil, testOldInPlace, upgrading},
+	{"neglected", inRelease, 3600, withDocker(4, 2), nil, testNeglected, upgrading},
+
 	// Before a release: crash trials, drills and fuzzing at full size.
 	{"create-killed-often", inRelease, 600, nil, nil, testKilled, nil},
 	{"trials", inRelease, 1800, hosts(4, 1), nil, testTrials, nil},
@@ -275,5 +281,6 @@ var scenarios = []scenario{
 	{"bench-move-all", benchmark, 180, movable, nil, testMoveAll, nil},
 	{"bench-rotate-ca", benchmark, 420, hosts(3, 2), nil, testRotateCA, nil},
 	{"bench-seven-minors", benchmark, 1900, hosts(3, 2).isolated("far"), nil, testFarForgotten, nil},
+	{"bench-neglected", benchmark, 3600, withDocker(4, 2), nil, testNeglected, nil},
 	{"bench-networks", benchmark, 600, nil, nil, testNetworkRatios, nil},
 }

@@ -5,12 +5,21 @@
 # With CA_KEY=no in the environment the key of the CA comes to no host. ENCRYPTED lists the resources to encrypt at rest (default: secrets).
 # With SHARED_PORT=yes, nginx is named kube-lb and has the API server's port on loopback, as kubeasz installs it.
 # With NODE_NAMES=address, each node is named after its address.
+# Before 1.24, the workers run Docker, and the API server has no service account issuer.
 # It leaves DIR/admin.kubeconfig and the CA in DIR (default: a new folder, whose name it prints).
 set -euo pipefail
 lab=${1:?usage: binary.sh LAB [HOST...]}; shift
 # shellcheck source=lib.sh
 . "$(dirname "$0")/lib.sh"
-version=${KUBERNETES:-1.36.3}
+# shellcheck source=docker.sh
+. "$here/docker.sh"
+version=${KUBERNETES:-1.36.3} etcdutl=etcdutl
+old() { [ "$(cut -d. -f2 <<<"$version")" -lt 24 ]; }
+if old; then
+	etcdutl=
+	fetch_old
+	bash "$here/registry.sh" "$lab"
+fi
 dir=${DIR:-$(mktemp -d /tmp/foreign-binary.XXXXXX)}
 mkdir -p "$dir/pki"; chmod 700 "$dir" "$dir/pki"; cd "$dir"
 
@@ -42,7 +51,7 @@ at() { # FILE: where hosts have it
 }
 programs() {
 	local h=$1 p script="mkdir -p $BIN $DATA/kube-nginx/logs $CERT"
-	for p in etcd etcdctl etcdutl kube-apiserver kube-controller-manager kube-scheduler kubectl; do script+="; install -m 755 $(at $p) $BIN/$p"; done
+	for p in etcd etcdctl $etcdutl kube-apiserver kube-controller-manager kube-scheduler kubectl; do script+="; install -m 755 $(at $p) $BIN/$p"; done
 	on "$h" <<<"$script; install -m 755 /usr/sbin/nginx $BIN/$nginx"
 }
 
@@ -323,6 +332,7 @@ master() {
 	put "$h" /root/.kube/config 600 <admin.kubeconfig
 	etcd_unit "${IP[$h]}" | put "$h" $units/kube-etcd.service
 	apiserver_unit "${IP[$h]}" | put "$h" $units/kube-apiserver.service
+	! old || run "$h" sed -i -E '/--service-account-(issuer|signing)/d' $units/kube-apiserver.service
 	controller_manager_env | put "$h" /etc/kubernetes/kube-controller-manager.env
 	controller_manager_unit | put "$h" $units/kube-controller-manager.service
 	scheduler_unit | put "$h" $units/kube-scheduler.service
@@ -425,6 +435,7 @@ worker() {
 	WantedBy=multi-user.target
 	EOF
 	nginx_on "$h"
+	! old || { use_docker "$h"; return; }
 	on "$h" <<-EOF
 	systemctl daemon-reload
 	systemctl enable -q containerd kubelet kube-nginx
@@ -434,6 +445,17 @@ worker() {
 	systemctl restart containerd
 	systemctl start kubelet
 	EOF
+}
+
+use_docker() {
+	on "$1" <<-EOF
+	rm $units/containerd.service $BIN/{containerd*,runc,ctr,crictl}
+	sed -i 's/containerd/docker/; s/--v=2/--network-plugin=cni &/' $units/kubelet.service
+	sed -i '/failCgroupV1/d; /cgroupDriver/d' /etc/kubernetes/kubelet-config.yaml
+	sed -i 's/"1.0.0"/"0.3.1"/' /etc/cni/net.d/10-bridge.conflist
+	EOF
+	start_docker "$1" cgroupfs
+	run "$1" systemctl enable -q --now kube-nginx kubelet
 }
 
 kubectl() { run "${masters[0]}" $BIN/kubectl "$@"; }

@@ -6,7 +6,7 @@ lab=${1:?usage: registry.sh LAB [stop]}
 . "$(dirname "$0")/lib.sh"
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/quorate/foreign
 state=/run/quorate-foreign/$lab
-hub='registry-1.docker.io' k8s='registry.k8s.io'
+hub='registry-1.docker.io' k8s='registry.k8s.io' gcr='k8s.gcr.io'
 
 # tag MANIFEST NAME:TAG... publishes a manifest under these names.
 tag() {
@@ -17,20 +17,21 @@ tag() {
 	done
 }
 
-# Publishes the images of every Kubernetes version in the store, under the names that the installers use.
+# Publishes the images of $KUBERNETES and of the current versions in the store, under the names that the installers use.
 publish_kubernetes() {
 	local sum archive manifest name
 	while read -r sum archive; do
 		[ -e "$cache/$sum.json" ] || { tar -xf "$archive" -C "$cache" --skip-old-files blobs index.json && mv "$cache/index.json" "$cache/$sum.json"; }
 		while read -r manifest name; do
-			tag "$manifest" "$name"
+			tag "$manifest" "$name" "$gcr/${name#*/}"
 			case $name in
 			*/pause:*) tag "$manifest" {"$k8s","$hub/kubesphere"}/pause:{3.9,3.10,"${name##*:}"} ;;
-			*/coredns:*) tag "$manifest" "$k8s/coredns/coredns:v1.12.0" "$hub/coredns/coredns:1.9.3" ;;
+			*/coredns:*) tag "$manifest" "$k8s/coredns/coredns:v1.12.0" "$hub/coredns/coredns:1.9.3" "$gcr"/coredns{:1.6.5,/coredns:v1.8.0} ;;
 			*/kube-*) tag "$manifest" "$hub/kubesphere/${name##*/}" ;;
 			esac
 		done < <(jq -r '.manifests[] | "\(.digest[7:]) \(.annotations["io.containerd.image.name"])"' "$cache/$sum.json")
-	done < <(jq -r '.files[] | select(.present and .name == "images-kubeadm.tar" and .arch == "amd64") | "\(.sha256) \(.path)"' <<<"$store")
+	done < <(jq -r --arg own "v${KUBERNETES:-}" '.files[] | select(.present and .name == "images-kubeadm.tar" and .arch == "amd64") |
+		select(.version == $own or .version >= "v1.33") | "\(.sha256) \(.path)"' <<<"$store")
 }
 
 # blob MEDIA-TYPE stores standard input and prints its descriptor.
@@ -96,7 +97,7 @@ publish_addons() {
 
 configure() {
 	[ -e "$state/tls.crt" ] || openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj /CN=lab-registry \
-		-addext "subjectAltName=DNS:$hub,DNS:$k8s" -keyout "$state/tls.key" -out "$state/tls.crt" 2>/dev/null
+		-addext "subjectAltName=DNS:$hub,DNS:$k8s,DNS:$gcr" -keyout "$state/tls.key" -out "$state/tls.crt" 2>/dev/null
 	cat >"$state/nginx.conf" <<-EOF
 		daemon off;
 		master_process off;
@@ -143,7 +144,7 @@ responds() { curl -fs --noproxy '*' --cacert "$state/tls.crt" --resolve "$k8s:44
 connect() {
 	on "$1" <<-EOF
 		echo '$(cat "$state/tls.crt")' >/etc/ssl/certs/lab-registry.pem
-		grep -q $k8s /etc/hosts || echo '$gateway $hub $k8s' >>/etc/hosts
+		grep -q $k8s /etc/hosts || echo '$gateway $hub $k8s $gcr' >>/etc/hosts
 	EOF
 }
 

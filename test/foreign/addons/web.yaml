@@ -20,7 +20,7 @@ spec:
   template:
     metadata: {labels: {app: web}}
     spec:
-      tolerations: [{key: node-role.kubernetes.io/control-plane, operator: Exists}]
+      tolerations: [{key: node-role.kubernetes.io/control-plane, operator: Exists}, {key: node-role.kubernetes.io/master, operator: Exists}]
       containers:
         - name: web
           image: nginx:1.28.0-alpine
