@@ -47,6 +47,8 @@ haproxy haproxy
 openssl openssl
 socat socat
 zstd zstd
+iptables iptables
+conntrack conntrack
 age age
 gpg gpg
 gpg-agent gpg-agent
