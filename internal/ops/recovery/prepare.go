@@ -50,7 +50,7 @@ func supported(at layout.Layout, newHosts bool) error {
 }
 
 // Prepare checks the request, chooses the data and the host, and plans the recovery. fetchArtifacts must pass the cluster's artifacts to
-// the engine; it is called only if they are needed to read etcd's data. Call Close once the recovery is over, even if Prepare fails.
+// the engine; it is called only for an adopted cluster. Call Close once the recovery is over, even if Prepare fails.
 func (r *Request) Prepare(ctx context.Context, op apply.Operation, file *spec.Cluster,
 	fetchArtifacts func(newHosts bool) error) (*Prepared, error) {
 	if err := r.Supported(file); err != nil {
@@ -74,6 +74,11 @@ func (r *Request) Prepare(ctx context.Context, op apply.Operation, file *spec.Cl
 	}
 	if p.Goal, p.Source, err = r.choose(ctx, p.Survey); err != nil {
 		return nil, err
+	}
+	if file.Spec.Origins().Adopted() && len(p.Goal.NewHosts) > 0 && !onlyNewHosts(ob) { // only etcd's tools were fetched so far
+		if err := fetchArtifacts(true); err != nil {
+			return nil, err
+		}
 	}
 	if p.Change, err = op.Recover(ctx, p.Goal); err != nil {
 		return nil, err
