@@ -89,6 +89,14 @@ func TestKeyMismatchCanBeAccepted(t *testing.T) {
 	testenv.Contains(t, text, "you have accepted that", "its CA certificate differs", "lost of aescbc", "objects with that key: 2")
 }
 
+func TestRecoveryWarnsThatTheLogMayNotReplay(t *testing.T) {
+	s := standing(t, "")
+	s.data = map[model.HostID]etcd.DiskData{"cp2": {There: true}}
+	var do goal.Recovery
+	do.At = "cp2"
+	testenv.Contains(t, s.Text(do, nil), "The last writes on cp2")
+}
+
 func TestCorruptAlarmIsNoticedBeforeARecovery(t *testing.T) {
 	s := standing(t, "")
 	s.data = map[model.HostID]etcd.DiskData{"cp2": {There: true}}

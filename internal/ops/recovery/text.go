@@ -57,6 +57,9 @@ func (s Survey) Text(do goal.Recovery, from *Source) string {
 	default:
 		b.WriteString("  Any later writes that the other members acknowledged.\n")
 	}
+	if from == nil {
+		fmt.Fprintf(&b, "  The last writes on %s, if etcd cannot replay its write-ahead log: then only the database file is used.\n", do.At)
+	}
 	if slices.ContainsFunc(s.ob.Have.Critical(), func(id model.HostID) bool { return s.data[id].V2 }) {
 		b.WriteString("  All keys in etcd's v2 store, which has been written to: flannel and Calico may keep their configuration there.\n" +
 			"  If etcd still responds, copy them first (ETCDCTL_API=2 etcdctl ls --recursive lists them), and set them again afterwards.\n")
