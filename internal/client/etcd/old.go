@@ -11,10 +11,13 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 )
 
-// version returns the member's version. Unlike Status, it reuses the connection.
+// version returns the member's version, or "" if this user may not read it. Unlike Status, it reuses the connection.
 func (c *Client) version(ctx context.Context) (version string, err error) {
 	err = c.call(ctx, "read etcd's version", func(ctx context.Context) error {
 		r, err := etcdserverpb.NewMaintenanceClient(c.Etcd.ActiveConnection()).Status(ctx, &etcdserverpb.StatusRequest{})
+		if errors.Is(rpctypes.Error(err), rpctypes.ErrPermissionDenied) {
+			return nil
+		}
 		version = r.GetVersion()
 		return err
 	})
