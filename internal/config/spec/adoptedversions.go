@@ -27,6 +27,11 @@ func (s Spec) adoptedEtcd(kubernetes string) string {
 	upgraded := release.Minor(kubernetes) > release.Minor(s.Adopted.Versions["kubernetes"])
 	switch {
 	case !s.Origins().Cloned(model.Etcd):
+		// One minor version has an older default than the previous one, which the cluster may have received on the way.
+		previous := release.Set(release.Since(release.Minor(kubernetes) - 1).String())["etcd"]
+		if upgraded && release.Compare(previous, was) > 0 {
+			was = previous
+		}
 		if !upgraded || release.Compare(was, usual) > 0 {
 			return was
 		}
@@ -37,12 +42,9 @@ func (s Spec) adoptedEtcd(kubernetes string) string {
 	return ""
 }
 
-// RecordAdoptedEtcd fills in adopted.versions for an old cluster, if its etcd needs that.
+// RecordAdoptedEtcd fills in adopted.versions for an old cluster, unless its etcd is a unit that can keep its version.
 func (s *Spec) RecordAdoptedEtcd(version string) {
-	needed := version != release.Set(s.Kubernetes.Version)["etcd"]
-	if s.Origins().Cloned(model.Etcd) {
-		needed = release.Compare(version, release.SoundEtcd) < 0
-	}
+	needed := !s.Origins().Cloned(model.Etcd) || release.Compare(version, release.SoundEtcd) < 0
 	if needed && release.Series(version) != "" && !release.Recent.In(s.Kubernetes.Version) {
 		s.Adopted.Versions = map[string]string{"kubernetes": s.Kubernetes.Version, "etcd": version}
 	}
