@@ -68,6 +68,11 @@ func (s Survey) savedUnits(do goal.Recovery, old contents) error {
 
 func (s Survey) savedUnit(v model.Component) error {
 	const otherwise = "put a host that runs it and still has its disk back in the file"
+	if to := s.ob.Goal.Artifacts.Versions; v == model.Containerd && !s.ob.Goal.Layout.OnDocker() && !release.CRIv1.In(to.Kubernetes) &&
+		!release.ContainerdServesOldKubelets(to.Containerd) {
+		return fmt.Errorf("a backup has no binaries, and quorate would install containerd %s, which kubelet %s cannot use. Set "+
+			"spec.artifacts.versions.containerd to a patch of 1.7, or %s", to.Containerd, to.Kubernetes, otherwise)
+	}
 	from, found := s.ob.Goal.SavedHost(v)
 	if !found {
 		return fmt.Errorf("the archive of keys does not have %s's unit, so the new hosts cannot run it. Name another archive with %s, "+

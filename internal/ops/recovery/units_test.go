@@ -57,6 +57,17 @@ func TestRestoreOfUnitsIsRefused(t *testing.T) {
 	}
 }
 
+func TestRestoreOfOldUnitsNeedsContainerd1(t *testing.T) {
+	s, _ := lostCluster(t, handWritten, "https://api.example.com:6443", savedUnits(nil))
+	for versions, want := range map[[2]string]bool{{"v1.22.4", "2.2.3"}: true, {"v1.22.4", "1.7.27"}: false, {"v1.23.6", "2.2.3"}: false} {
+		s.ob.Goal.Artifacts.Versions.Kubernetes, s.ob.Goal.Artifacts.Versions.Containerd = versions[0], versions[1]
+		err := s.savedUnit(model.Containerd)
+		if refused := err != nil && strings.Contains(err.Error(), "versions.containerd"); refused != want {
+			t.Errorf("%s: got %v", versions, err)
+		}
+	}
+}
+
 func TestRestoreOfUnitsNamesItsBinaries(t *testing.T) {
 	saved := savedUnits(nil)
 	saved.Encryption = "/etc/enc.yaml"
