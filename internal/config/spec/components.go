@@ -74,7 +74,8 @@ func validateFlag(r *report, path, component, flag, value string) bool {
 	case strings.ContainsFunc(value, unicode.IsControl):
 		// A line break would start a new setting in the unit file.
 		r.bad(path, "text on one line", "%U in its value", firstControl(value))
-	case len(r.flags[component]) > 0 && !slices.Contains(r.flags[component], flag), r.lost(component, flag):
+	case len(r.flags[component]) > 0 && !slices.Contains(r.flags[component], flag),
+		!release.Listed(r.kubernetes) && r.lost(component, flag):
 		r.bad(path, "one of its flags: "+component+" --help", "%s has no flag %s in this version%s", component, shown(flag),
 			didYouMean(flag, r.flags[component]))
 	default:
@@ -133,7 +134,7 @@ func validateConfiguration(r *report, key string, given map[string]any, into any
 	if release.Listed(r.kubernetes) {
 		validateFields(r, "spec."+key+".", rulesOf(key, r.fields[key]), given)
 	}
-	validateEntries(r, "spec."+key+".featureGates", r.gateState, given["featureGates"])
+	validateGates(r, "spec."+key+".featureGates", given["featureGates"])
 	warnTooNew(r, key, given)
 	warnInsecureFields(r, key, given)
 	for _, path := range sorted(ownedFields[key]) {

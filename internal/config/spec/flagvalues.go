@@ -215,6 +215,19 @@ func (r *report) gateState(name, value string) Issue {
 	return Issue{}
 }
 
+// validateGates checks the feature gates of a configuration. In a file for a listed version, one that only older versions have is a
+// warning: an adopted cluster may still run such a version, and its upgrade stops before the gate is removed.
+func validateGates(r *report, path string, given any) {
+	validateEntries(r, path, func(name, value string) Issue {
+		if !release.Listed(r.kubernetes) || release.Gate(release.OldestListed.String(), name) != release.Gone {
+			return r.gateState(name, value)
+		}
+		r.warn(Fragile, child(path, name), "", "Kubernetes %s does not start with the removed feature gate %s",
+			release.Series(r.kubernetes), name)
+		return boolean(value)
+	}, given)
+}
+
 // warnRepeated warns of a list for a flag that takes one value.
 func warnRepeated(r *report, path, component, flag string, values Values) {
 	kind := r.flagTypes[component][flag]

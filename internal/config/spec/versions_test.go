@@ -34,7 +34,7 @@ func TestOldAndUnknownVersions(t *testing.T) {
 		{"v1.24.3", api("enable-admission-plugins: 'NodeRestriction,PodSecurityPolicy'"), ""},
 		{"v1.25.3", api("enable-admission-plugins: 'NodeRestriction,PodSecurityPolicy'"), "no longer has the admission plugin"},
 		{"v1.23.6", api("insecure-port: '0'"), ""}, {"v1.24.3", api("insecure-port: '0'"), "has no flag insecure-port"},
-		{"v1.34.3", api("insecure-port: []"), ""},
+		{"v1.34.3", api("insecure-port: []"), ""}, {"v1.31.4", api("insecure-port: '0'"), ""},
 		{"v1.21.2", api("event-ttl: long"), "event-ttl"},
 		{"v1.99.0", api("future: x, feature-gates: Future=true, enable-admission-plugins: 'NodeRestriction,Future'"), ""},
 		{"v1.99.0", "kubeletConfiguration: {cpuManagerPolicy: future}", ""},
@@ -44,6 +44,14 @@ func TestOldAndUnknownVersions(t *testing.T) {
 		if strings.Contains(fmt.Sprint(warnings), "Configuration") {
 			t.Errorf("%s %s: %v", c.version, c.line, warnings)
 		}
+	}
+}
+
+// KubeKey sets this gate, and adopt copies it to the file.
+func TestGateOfAnOldClusterIsAWarning(t *testing.T) {
+	text := fmt.Appendf(nil, adoptedAtVersion, "v1.34.3", "kubeletConfiguration: {featureGates: {TTLAfterFinished: true}}")
+	if _, warnings, err := Parse("cluster.yaml", text); err != nil || !strings.Contains(fmt.Sprint(warnings), "removed feature gate") {
+		t.Errorf("error: %v; warnings: %v", err, warnings)
 	}
 }
 
