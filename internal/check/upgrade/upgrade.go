@@ -168,6 +168,15 @@ func (r Report) Text() string {
 	if r.routeTo != r.To {
 		head += fmt.Sprintf("%s\nThis version is no longer maintained. The route to %s:\n", finding.Text(r.Findings), r.routeTo)
 	}
-	return head + routeText(r.Route) + fmt.Sprintf("With kubernetes.version: %s in the file, `quorate apply` goes as far as the "+
-		"errors allow.\n", r.routeTo)
+	when, how := "To upgrade", "It starts once no error is left."
+	if r.old() {
+		how = "It stops before the first version with an error."
+	}
+	if r.Route[len(r.Route)-1].Manual {
+		return head + routeText(r.Route)
+	}
+	if r.Route[0].Manual {
+		when = "At " + release.Upgrades.String()
+	}
+	return head + routeText(r.Route) + fmt.Sprintf("%s, set kubernetes.version to %s and run `quorate apply`. %s\n", when, r.routeTo, how)
 }

@@ -88,11 +88,10 @@ func OldestMaintained() string {
 	return Newest("kubernetes", known[len(known)-maintained])
 }
 
-// MayStop reports whether a cluster may be kept at a minor version before that of its file. An upgrade of a recent cluster to the next
-// minor version starts or is blocked as a whole.
+// MayStop reports whether a cluster may be kept at a minor version before that of its file. An upgrade of a recent cluster starts
+// or is blocked as a whole.
 func MayStop(running, file string) bool {
-	behind := Minor(file) - Minor(running)
-	return Set(running) != nil && Binary(running) == running && (behind > 1 || behind == 1 && !Recent.In(running))
+	return Set(running) != nil && !Recent.In(running) && Minor(running) < Minor(file)
 }
 
 // addedFlags are flags of the API server that quorate recommends or sets, and that are older than the generated tables.

@@ -30,6 +30,9 @@ func (e StoppedError) Error() string {
 	if len(reasons) == 0 {
 		return fmt.Sprintf("the upgrade stopped at Kubernetes %s, where the plan ended; nothing blocks %s any more", e.At, e.Before)
 	}
+	if release.Recent.In(e.At) { // see release.MayStop
+		reasons = append(reasons, "to make other changes or restore a snapshot until then, put the running versions in the cluster file")
+	}
 	return fmt.Sprintf("blocked: the upgrade stopped at Kubernetes %s, and will not continue to %s until you resolve this:\n  %s", e.At,
 		e.Before, strings.Join(reasons, "\n  "))
 }

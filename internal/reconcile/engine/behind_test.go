@@ -60,7 +60,7 @@ func TestTargetsEndBeforeAMinorVersion(t *testing.T) {
 }
 
 func TestKeepVersions(t *testing.T) {
-	for running, want := range map[string]string{"v1.23.6": "v1.23.6", "v1.33.4": "v1.34.3", "": "v1.34.3"} {
+	for running, want := range map[string]string{"v1.23.6": "v1.23.6", "v1.30.3": "v1.34.3", "": "v1.34.3"} {
 		e, told := onTheWay(t, running), "v1.34.3"
 		e.KeepVersions(func(file *spec.Cluster, _ goal.Artifacts) { told = file.Spec.Kubernetes.Version })
 		if ob, err := e.Observe(t.Context()); err != nil || ob.Goal.Artifacts.Versions.Kubernetes != want || told != want {
