@@ -60,6 +60,8 @@ func (l *checker) changes() map[release.Since][]string {
 	return at
 }
 
+var pluralFix = strings.NewReplacer("remove it ", "remove them ", "boot it ", "boot them ", "move its ", "move their ")
+
 // merged combines similar findings, such as those for one feature gate in every component on every host.
 func (l *checker) merged(all []finding.Finding) (out Findings) {
 	var groups lists.Groups[string, finding.Finding]
@@ -72,12 +74,11 @@ func (l *checker) merged(all []finding.Finding) (out Findings) {
 	}
 	for _, group := range groups.All() {
 		f := group[0]
-		if len(group) > 1 {
-			items := lists.Map(group, func(f finding.Finding) string { return l.timings[f.String()].item })
-			f.Problem = l.timings[f.String()].heading + ": " + some(lists.Set(items))
+		if items := lists.Set(lists.Map(group, func(f finding.Finding) string { return l.timings[f.String()].item })); len(items) > 1 {
+			f.Problem, f.Fix = l.timings[f.String()].heading+": "+some(items), pluralFix.Replace(f.Fix)
 		}
 		if fixes := lists.Set(lists.Map(group, func(f finding.Finding) string { return f.Fix })); len(fixes) > 1 {
-			f.Fix += fmt.Sprintf("; -o json lists the %d places", len(fixes))
+			f.Fix += " (-o json lists every place)"
 		}
 		out = append(out, f)
 	}
@@ -103,10 +104,10 @@ func routeText(stages []Stage) string {
 func (s Stage) action() string {
 	versions := s.Last
 	if s.First != s.Last {
-		versions = "each minor version from " + s.First + " to " + s.Last
+		versions += ", one minor version at a time"
 	}
 	if s.Manual {
-		return "You upgrade to " + versions + " manually (docs/old-clusters.md)"
+		return "Upgrade manually to " + versions + " (docs/old-clusters.md)"
 	}
 	return strings.Join(append([]string{"quorate upgrades to " + versions}, s.Changes...), "; ")
 }
