@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -27,6 +28,33 @@ func (l *checker) policies(ctx context.Context, on model.HostID) error {
 			some(lists.Map(all, func(p metav1.PartialObjectMetadata) string { return p.Name })))
 	}
 	return err
+}
+
+// ingresses warns about the clients of Ingresses. The metrics cannot reveal them, because the controller manager watches the old API too.
+// Managed fields name only writers, and outlast them, so they do not block.
+func (l *checker) ingresses(ctx context.Context, on model.HostID) error {
+	if !l.crosses(release.NoBetaIngress) {
+		return nil
+	}
+	all, err := listIfServed[metav1.PartialObjectMetadata](ctx, l, on, "/apis/networking.k8s.io/v1/ingresses")
+	if len(all) == 0 {
+		return err
+	}
+	var writers []string
+	for _, ingress := range all {
+		for _, entry := range ingress.ManagedFields {
+			if strings.HasSuffix(entry.APIVersion, "/v1beta1") {
+				writers = lists.Add(writers, entry.Manager)
+			}
+		}
+	}
+	evidence := "this cluster has Ingresses"
+	if len(writers) > 0 {
+		evidence = "these clients have used it: " + some(writers)
+	}
+	l.before(release.NoBetaIngress).note(finding.Warning, "apis", "check that your ingress controller and manifests use networking.k8s.io/v1",
+		"%s removes the v1beta1 Ingress API, which old ingress controllers need; %s", release.NoBetaIngress, evidence)
+	return nil
 }
 
 // inTreeVolumes finds volumes in use that no plugin would serve after the upgrade.

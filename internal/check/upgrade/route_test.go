@@ -132,6 +132,18 @@ func TestRouteFitsOnOneScreen(t *testing.T) {
 	}
 }
 
+func TestIngresses(t *testing.T) {
+	const old = `{"metadata": {"managedFields": [{"manager": "traefik", "apiVersion": "extensions/v1beta1"}]}}`
+	for ingress, want := range map[string]string{"{}": "this cluster has Ingresses", old: "have used it: traefik"} {
+		api := answers{"ingresses": ingress}
+		for version, warns := range map[string]bool{"v1.21.2": true, "v1.22.4": false} {
+			if text := api.check(t, oldCluster(version), "").Text(); strings.Contains(text, want) != warns {
+				t.Errorf("%s:\n%s", version, text)
+			}
+		}
+	}
+}
+
 func TestFlagOfALaterVersion(t *testing.T) {
 	for version, want := range map[string]int{"v1.26.15": 1, "v1.27.16": 0} {
 		ob := whole()

@@ -119,6 +119,7 @@ func (l *checker) contents(ctx context.Context, on model.HostID) {
 	if len(l.From) > 0 && release.Minor(l.From[0]) != release.Minor(l.To) {
 		l.warnIfFailed("objects", cmp.Or(l.unstable(ctx, on), l.definitions(ctx, on), l.policies(ctx, on)))
 		l.warnIfFailed("agents", l.agents(ctx, on))
+		l.warnIfFailed("apis", l.ingresses(ctx, on))
 		l.warnIfFailed("master", l.master(ctx, on))
 		l.warnIfFailed("volumes", l.inTreeVolumes(ctx, on))
 	}

@@ -3,6 +3,7 @@ package release
 // What an upgrade requires of the cluster's owner.
 const (
 	DeprecatedAPIMetric Since = 19
+	NoBetaIngress       Since = 22
 	OnlyCRIv1           Since = 26
 	NoGitRepoVolumes    Since = 33
 	StrictStaticPods    Since = 34 // they must not refer to API objects
