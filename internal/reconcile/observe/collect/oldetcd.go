@@ -24,6 +24,9 @@ func (o *Observer) recheckOldEtcd(ctx context.Context, ob *observe.Observation, 
 	old := !release.EtcdHealthParameters.In(ob.Goal.Artifacts.Versions.Etcd) // the file need not have the version of an adopted unit
 	ids := lists.Where(ob.IDs(), func(id model.HostID) bool {
 		f := ob.Facts[id]
+		if version := f.Services[model.Etcd].Version; version != "" && release.EtcdHealthParameters.In(version) {
+			return false
+		}
 		return f.Err == nil && f.Up(model.Etcd) && !f.EtcdLocal && !f.EtcdHealth && !f.Superseded && !ob.Pending[id] &&
 			(old || !f.EtcdTimedOut)
 	})
