@@ -33,10 +33,10 @@ func SameRepository(a, b string) bool {
 	return NormalImage(a) == NormalImage(b)
 }
 
-// SameImage is like SameRepository, but takes kubeadm's former and current default registries for one.
+// SameImage is like SameRepository, but treats kubeadm's former and current default registries as the same.
 func SameImage(a, b string) bool { return SameRepository(a, b) || ChangesRegistry(a, b) }
 
-// ChangesRegistry reports whether two images have the same name, each in another of kubeadm's default registries.
+// ChangesRegistry reports whether two images have the same name in different default registries of kubeadm.
 func ChangesRegistry(a, b string) bool {
 	from, a, _ := strings.Cut(a, "/")
 	to, b, _ := strings.Cut(b, "/")
