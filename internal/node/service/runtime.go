@@ -13,6 +13,9 @@ var DockerSocket string
 //go:embed dockershim.sh
 var DockershimFunctions string
 
+// DockershimState lists the paths that dockershim leaves behind, and that `find_dockershim` looks for.
+const DockershimState = "/var/run/dockershim.sock /var/lib/dockershim"
+
 // dockershim sets $dockershim. It needs the layout's variables.
 var dockershim = DockershimFunctions + "find_dockershim $UNIT_KUBELET.service $AT_KUBELET_FLAGS $AT_KUBELET_INSTANCE $AT_KUBELET_CONFIG\n"
 

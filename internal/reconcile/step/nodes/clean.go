@@ -48,7 +48,7 @@ func cleanWith(part string) string {
 		fmt.Fprintf(&b, "%s 2>/dev/null\n", strings.Join(argv, " "))
 	}
 	return timer.Script + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", service.Runtime+cleanPluginText+part,
-		"@KUBE_VIP@", run.ReleaseKubeVIPScript, "@FENCE@\n", DropFenceUnit).Replace(cleanText)
+		"@KUBE_VIP@", run.ReleaseKubeVIPScript, "@FENCE@\n", DropFenceUnit, "@DOCKERSHIM@", service.DockershimState).Replace(cleanText)
 }
 
 // Swept is the result of cleaning up a host.

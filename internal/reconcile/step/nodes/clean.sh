@@ -301,7 +301,7 @@ systemctl daemon-reload
 for u in $units; do systemctl reset-failed -q "$u" 2>/dev/null; done
 [ ! -L $AT_KUBELET ] || { empty $AT_KUBELET/pods; empty $AT_KUBELET/pki; }
 empty $AT_KUBELET
-[ -z "$dockershim" ] || { rm -f /var/run/dockershim.sock; empty /var/lib/dockershim; } # the host may rejoin with another runtime
+[ -z "$dockershim" ] || rm -rf @DOCKERSHIM@ # the host may rejoin with another runtime
 if [ -n "$moved" ]; then
 	for f in cpu_manager memory_manager dra_manager allocated_pods actuated_pods; do rm -f "$moved/${f}_state"; done
 	for d in pods plugins pod-resources plugins_registry; do empty "$moved/$d"; done
