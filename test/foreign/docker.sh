@@ -51,6 +51,7 @@ fetch_old() {
 		  artifacts: {versions: {coredns: 1.8.4${ETCD_VERSION:+, etcd: $ETCD_VERSION}}}
 		  adopted: {from: kubeadm, hosts: [cp1]}
 		  network: {cni: none, proxyMode: iptables}
+		  loadBalancer: {kind: none}
 		  hosts: [{name: cp1, address: 192.0.2.1, roles: [control-plane]}, {name: w1, address: 192.0.2.2, roles: [worker]}]
 	EOF
 	"$quorate" artifacts build -f "$file" >/dev/null
