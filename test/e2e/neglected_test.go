@@ -111,7 +111,9 @@ func (c *cluster) upgradeUntilBlocked(t *testing.T) {
 }
 
 func (c *cluster) finishUpgrade(t *testing.T) {
-	c.pipe(t, "cp2", strings.ReplaceAll(onMasters, "/master", "/control-plane"), `kubectl --kubeconfig=/etc/kubernetes/admin.conf apply -f -`)
+	fixed := strings.NewReplacer("/master:", "/control-plane:",
+		"Exists}", "Exists}, {key: node-role.kubernetes.io/control-plane, operator: Exists}").Replace(onMasters)
+	c.pipe(t, "cp2", fixed, `kubectl --kubeconfig=/etc/kubernetes/admin.conf apply -f -`)
 	c.kubectlOn(t, "cp2", "rollout", "status", "deployment/dashboard")
 	c.planned(t, func() { c.converge(t) })
 	c.runsVersion(t, "cp2", upgradeTo)

@@ -75,7 +75,9 @@ func testOldKubeadm(t *testing.T, c *cluster) {
 	c.prebuiltDNS(t)
 	c.growsBehindBuiltin(t)
 	c.joins(t, "cp3", spec.RoleControlPlane)
-	c.probe(t)
+	c.plan(t).want(t, 2).says(t, "add as etcd voter") // etcd 3.4.3 never promotes the learner of a single member
+	noLostWrite(t, c.apply(t, "--accept-outage", "--probe", "--output", "json").want(t, 0).probeReport(t))
+	c.nothingToDo(t)
 	c.voters(t, "cp1", "cp2", "cp3")
 	c.podsWork(t, "cp2", "cp1", "cp3", "w1")
 	c.likeItsSibling(t, "cp2")

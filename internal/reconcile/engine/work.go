@@ -100,7 +100,7 @@ const (
 // takeIn updates the run's state from an observation, and fills in the observation with what the run already knows.
 func (w *work) takeIn(ctx context.Context, ob *observe.Observation) (*observe.Observation, error) {
 	w.identify(ob)
-	if ob.Recovering() { // a recovery interrupts quorum on purpose
+	if ob.Recovering() || voterJoins(ob.Have) { // both interrupt quorum on purpose
 		clear(w.steady)
 	}
 	w.lastKnown.keep(&ob.Have)
@@ -113,6 +113,12 @@ func (w *work) takeIn(ctx context.Context, ob *observe.Observation) (*observe.Ob
 		w.lastKnown.keep(&ob.Have)
 	}
 	return ob, err
+}
+
+// voterJoins reports whether a member has been added as a voter, and has yet to start.
+func voterJoins(have model.Cluster) bool {
+	return have.JoinsAsVoter() &&
+		slices.ContainsFunc(have.Critical(), func(id model.HostID) bool { return have.Hosts[id].Etcd.Member.Is(model.Unstarted) })
 }
 
 // settle processes the steps that have ended. If one failed, it observes all hosts again, because a host may have been lost.
