@@ -41,7 +41,10 @@ func (l *checker) runtimes(ctx context.Context) (err error) {
 }
 
 func (l *checker) docker(ids []model.HostID) {
-	const fix = "first migrate them to containerd, or replace them with new nodes"
+	fix := "first migrate them to containerd"
+	if !l.ob.Have.Origins.Cloned(model.Kubelet) { // a clone would use Docker too
+		fix += ", or replace them with new nodes"
+	}
 	adapter := lists.Where(ids, func(id model.HostID) bool { return l.ob.Facts[id].Runtimes["cri-dockerd"] != "" })
 	if len(adapter) > 0 {
 		l.note(finding.Error, "runtimes", fix, "quorate cannot import images into Docker (cri-dockerd), which these nodes use: %s",

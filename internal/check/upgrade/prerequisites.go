@@ -62,6 +62,11 @@ func (l *checker) etcdVersion() {
 		if !managed && is.Version != "" && release.Compare(is.Version, version) < 0 {
 			version = is.Version
 		}
+		if len(l.From) > 0 && release.EtcdMayReject(release.Since(release.Minor(l.From[0])+1).String(), is.Version) {
+			l.note(finding.Error, "etcd", "use etcd "+release.EtcdForOldClusters+" until "+release.ValidEtcdAuthority.String(),
+				"etcd %s may reject all requests from the API servers of 1.22 and 1.23", is.Version)
+			return
+		}
 	}
 	for _, m := range release.EtcdRequired {
 		if l.old() && m.Unmet(l.To, version) {

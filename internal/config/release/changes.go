@@ -35,6 +35,7 @@ const (
 
 // The container runtime.
 const (
+	CgroupV2             Since = 19
 	CRIv1                Since = 23 // older kubelets speak only v1alpha2, which containerd 2 lacks
 	NoDockershim         Since = 24
 	RuntimeEndpointField Since = 27 // older kubelets take the endpoint only as a flag

@@ -28,7 +28,7 @@ func TestWay(t *testing.T) {
 		"one minor":    {{"v1.35.4", "3.6.6"}, {"v1.36.3", "3.6.8"}},
 		"back":         {{"v1.37.3", "3.7.1"}, {"v1.34.3", "3.6.5"}},
 		"too old":      {{"v1.9.3", "3.1.1"}, {"v1.34.3", "3.6.5"}},
-		"etcd 3.4":     {{"v1.21.2", "3.4.13"}, {"v1.22.17", e5}, {"v1.23.6", e5}, {"v1.23.6", "3.6.5"}},
+		"etcd 3.4":     {{"v1.21.2", "3.4.13"}, {"v1.22.17", "3.5.33"}, {"v1.23.17", "3.5.33"}, {"v1.24.3", e5}, {"v1.24.3", "3.6.5"}},
 		"newer etcd":   {{"v1.36.3", "3.6.99"}, {"v1.37.3", "3.6.99"}, {"v1.37.3", "3.7.1"}},
 		"forgotten": {{"v1.30.3", "3.5.12"}, {"v1.31.4", e5}, {Newest("kubernetes", "1.32"), e5}, {"v1.33.4", e5}, {"v1.33.4", e6},
 			{"v1.33.4", "3.7.1"}},
@@ -36,6 +36,17 @@ func TestWay(t *testing.T) {
 		if got := Path(way[0], way[len(way)-1], []string{"1.31.4", "v1.33.1"}); !slices.Equal(got, way[1:]) {
 			t.Errorf("%s: %q, want %q", name, got, way[1:])
 		}
+	}
+}
+
+func TestDefaultEtcdAcceptsItsAPIServer(t *testing.T) {
+	for _, minor := range Known() {
+		if etcd := Set(minor)["etcd"]; EtcdMayReject(minor, etcd) {
+			t.Errorf("%s has etcd %s", minor, etcd)
+		}
+	}
+	if !EtcdMayReject("v1.23.17", "3.5.37") {
+		t.Error("etcd 3.5.37 is allowed with Kubernetes 1.23")
 	}
 }
 

@@ -4,6 +4,7 @@ package release
 const (
 	DeprecatedAPIMetric Since = 19
 	NoBetaIngress       Since = 22
+	ValidEtcdAuthority  Since = 24 // see EtcdMayReject
 	OnlyCRIv1           Since = 26
 	NoGitRepoVolumes    Since = 33
 	StrictStaticPods    Since = 34 // they must not refer to API objects

@@ -27,9 +27,15 @@ func KubeletSkew(apiServer int) int {
 // SoundEtcd is the first patch of etcd 3.5 whose members stay consistent after a crash. Its /health can also leave quorum out.
 const SoundEtcd = "3.5.3"
 
-// UnitEtcd is the version to which an adopted etcd unit before SoundEtcd is upgraded along with Kubernetes. It stays at 3.5, because
-// backup scripts may need that etcdctl. Like a line of sets.txt, it never changes.
-const UnitEtcd = "3.5.37"
+// EtcdForOldClusters is the version to which old clusters are upgraded. An adopted unit stays at it, because backup scripts may need that
+// etcdctl. Like a line of sets.txt, it never changes.
+const EtcdForOldClusters = "3.5.33"
+
+// EtcdMayReject reports whether an etcd may refuse every request from an API server. The etcd client in Kubernetes 1.22 and 1.23 sends an
+// invalid HTTP/2 authority, which etcd 3.5.33 accepts, and 3.5.37 does not.
+func EtcdMayReject(kubernetes, etcd string) bool {
+	return !ValidEtcdAuthority.In(kubernetes) && Compare(etcd, EtcdForOldClusters) > 0
+}
 
 // UnsoundEtcd reports whether a version is one of the patches before SoundEtcd.
 func UnsoundEtcd(version string) bool {
@@ -56,7 +62,11 @@ func Path(from, to Target, through []string) (out []Target) {
 		if i := slices.IndexFunc(through, func(v string) bool { return Minor(v) == m }); i >= 0 {
 			at = withV(through[i])
 		}
-		out = append(out, Target{at, etcd[0]})
+		stop := Target{at, etcd[0]}
+		if m <= int(Recent) && Compare(stop.Etcd, EtcdForOldClusters) > 0 {
+			stop.Etcd = slices.MaxFunc([]string{from.Etcd, EtcdForOldClusters}, Compare)
+		}
+		out = append(out, stop)
 	}
 	for _, version := range etcd {
 		out = append(out, Target{to.Kubernetes, version})

@@ -37,7 +37,7 @@ func (s Spec) adoptedEtcd(kubernetes string) string {
 		}
 	case upgraded && release.EtcdLeaves(was) != "" && release.Compare(was, release.SoundEtcd) < 0 &&
 		release.Compare(usual, release.SoundEtcd) >= 0:
-		return release.UnitEtcd
+		return release.EtcdForOldClusters
 	}
 	return ""
 }

@@ -66,7 +66,10 @@ func (s *Status) versions(ob *observe.Observation) {
 		if v == model.Etcd && !ob.Goal.WantsVersion(v) && len(one.Running) > 0 { // the file does not pin a version
 			one.File = one.Running[0].Version
 		}
-		if len(one.Running) > 0 && one.asFile() {
+		harmful := v == model.Etcd && slices.ContainsFunc(ob.Versions(model.APIServer), func(api string) bool {
+			return release.EtcdMayReject(api, release.Newest("etcd", one.File))
+		})
+		if len(one.Running) > 0 && one.asFile() && !harmful {
 			one.Advice = release.Advice(strings.Replace(one.Component, model.APIServer.String(), "kubernetes", 1), one.File)
 		}
 		s.Versions = append(s.Versions, one)

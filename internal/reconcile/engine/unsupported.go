@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"quorate.dev/quorate/internal/config/feature"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -23,11 +24,15 @@ func unsupportedJoins(ob *observe.Observation, p plan.Plan) (out []plan.Refused)
 		have, roles := p.Have.Hosts[id], p.Want.Hosts[id].Roles
 		blank := !have.Origin.Found() && have.Marked.Is(false) && !have.Runs(model.APIServer)
 		promoted := roles.Has(model.ControlPlane) && have.Keys.Is(model.PublicKeys) && have.Components[model.APIServer].Disk.Is("")
+		facts, probed := ob.Facts[id]
 		why := ""
 		switch {
 		case !blank && !promoted, restored.Has(id):
 		case noNode != "" && (roles.Node() || roles.Has(model.ControlPlane)):
 			why = noNode
+		case roles.Node() && probed && !facts.CgroupV1 && !release.CgroupV2.In(ob.Goal.Artifacts.Versions.Kubernetes):
+			why = "it uses cgroup v2, which kubelets before " + release.CgroupV2.String() +
+				" do not support; boot it with the kernel parameter systemd.unified_cgroup_hierarchy=0"
 		case roles.Has(model.EtcdHost):
 			why = noMember
 		}

@@ -41,6 +41,8 @@ func refusedVersions(c model.Cluster, have, want *model.Host) string {
 func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) string {
 	is, desired, back := have.Components[v].Version, want.Components[v].Version, RollsBack(have, want, v)
 	switch {
+	case v == model.Etcd && mayRejectAPIServers(c, desired):
+		return "etcd after " + release.EtcdForOldClusters + " may reject API servers before " + release.ValidEtcdAuthority.String()
 	case !ChangesMinor(have, want, v), back && canRollBack(c, have, want, v):
 	case back && v == model.Etcd:
 		return "quorate does not roll back to an older minor version once all members are upgraded"
@@ -60,6 +62,12 @@ func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) 
 		return "the next minor version requires " + release.EtcdLeaves(is) + " or newer first"
 	}
 	return ""
+}
+
+func mayRejectAPIServers(c model.Cluster, etcd string) bool {
+	return slices.ContainsFunc(c.Critical(), func(id model.HostID) bool {
+		return release.EtcdMayReject(c.Hosts[id].Components[model.APIServer].Version, etcd)
+	})
 }
 
 func refusedUpgrade(from, to string) string {
