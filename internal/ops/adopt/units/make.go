@@ -119,6 +119,9 @@ func (h Host) program(v model.Component) string {
 // runs reports whether the host runs a component. An nginx counts only if it is a load balancer, not a plain web server.
 func (h Host) runs(v model.Component) bool {
 	s, is := h.Service(h.program(v))
+	if _, docker := h.Service("dockerd"); v == model.Containerd && docker && !h.runs(model.Kubelet) {
+		return false // it only serves Docker's own containers
+	}
 	if v == model.Nginx {
 		return is && h.nginx() != nil
 	}
