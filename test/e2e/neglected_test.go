@@ -32,6 +32,9 @@ spec:
 // testNeglected takes a single kubeadm 1.21 control plane node on Docker, with expired certificates and the programs of CentOS 7, to
 // three nodes at a current version.
 func testNeglected(t *testing.T, c *cluster) {
+	if !c.timed { // six hosts that import images on a few cores would starve etcd until it holds an election
+		c.requestsFirst(t)
+	}
 	c.neglect(t)
 	begun := time.Now()
 	c.rescue(t)

@@ -113,6 +113,7 @@ func testOldUnits(t *testing.T, c *cluster) {
 		c.expire(t, h, cas, "/etc/kubernetes")
 	}
 	c.powerCut(t)
+	c.awaitScript(t, "etcd has started", "cp1", "pidof etcd")
 	c.adoptInto(t, "expired certificates")
 	c.converge(t)
 	run(t, c.dir, "status").want(t, 0).says(t, "3 of 3 API servers respond")
