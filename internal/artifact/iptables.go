@@ -18,8 +18,13 @@ func iptablesFiles() map[string]string {
 	if err != nil {
 		return nil
 	}
-	debian, _ := filepath.Glob("/usr/lib/*/xtables/*.so")
-	others, _ := filepath.Glob("/usr/lib*/xtables/*.so")
+	resolved, err := filepath.EvalSymlinks(iptables)
+	if err != nil {
+		return nil
+	}
+	prefix := filepath.Dir(filepath.Dir(resolved)) // the extensions are installed below the same prefix
+	debian, _ := filepath.Glob(filepath.Join(prefix, "lib", "*", "xtables", "*.so"))
+	others, _ := filepath.Glob(filepath.Join(prefix, "lib*", "xtables", "*.so"))
 	files := map[string]string{}
 	for _, extension := range slices.Concat(debian, others) {
 		if _, err := os.Stat(extension); err == nil {

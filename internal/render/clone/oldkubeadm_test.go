@@ -34,9 +34,8 @@ spec:
 
 // Each version reads another configuration, or takes patches in another way. With --rootfs, kubeadm writes only below a directory.
 func TestOlderKubeadmAppliesEdits(t *testing.T) {
-	if testing.Short() || os.Geteuid() != 0 {
-		t.Skip("downloads kubeadm, whose --rootfs needs root")
-	}
+	testenv.Slow(t, "downloads kubeadm")
+	testenv.Root(t)
 	for version, api := range map[string]string{"1.17.5": "v1beta1", "1.21.2": "v1beta2", "1.22.4": "v1beta2"} {
 		binary := testenv.InstallCondaForge(t, "kubeadm", "kubernetes-node="+version)
 		stored := fmt.Appendf(nil, "apiVersion: kubeadm.k8s.io/%s\nkind: ClusterConfiguration\nkubernetesVersion: v%s\n", api, version)
