@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/json"
@@ -79,12 +80,13 @@ func (l *checker) deprecated(ctx context.Context, on model.HostID) error {
 			"API servers before %s do not report which deprecated APIs are in use", release.DeprecatedAPIMetric)
 		return nil
 	}
+	oldest := cmp.Or(l.From...) // an interrupted upgrade leaves its controllers running
 	text, err := l.Get(ctx, on, "/metrics", nil)
 	open := samples(text, "apiserver_longrunning_") // old versions call it a gauge, and newer ones requests
 	for _, of := range samples(text, "apiserver_requested_deprecated_apis{") {
 		removal := of["removed_release"]
 		gone := release.Since(release.Minor(removal))
-		if gone == 0 || !gone.In(l.To) || release.RequestsItself(l.running(), of["group"], of["resource"]) {
+		if gone == 0 || !gone.In(l.To) || release.RequestsItself(oldest, of["group"], of["resource"]) {
 			continue
 		}
 		const fix = "move its clients to a newer version; the audit log annotates their requests with k8s.io/removed-release"
