@@ -64,6 +64,7 @@ sed -n 's/.*client-certificate-data: //p' admin.conf | base64 -d | openssl x509 
 
 // testOldKubeadm takes a 1.17 cluster from one control plane node to three, replaces a dead one, and goes back to one.
 func testOldKubeadm(t *testing.T, c *cluster) {
+	c.requestsFirst(t)
 	c.oldKubeadm(t, "v1.17.5")
 	c.adoptInto(t)
 	c.nothingToDo(t)
@@ -81,7 +82,11 @@ func testOldKubeadm(t *testing.T, c *cluster) {
 	c.voters(t, "cp1", "cp2", "cp3")
 	c.podsWork(t, "cp2", "cp1", "cp3", "w1")
 	c.likeItsSibling(t, "cp2")
+	c.replacesFirstAndShrinks(t)
+	c.workloadUnchanged(t, "cp2", "w1", workload)
+}
 
+func (c *cluster) replacesFirstAndShrinks(t *testing.T) {
 	c.power(t, "cp1", false)
 	c.leaves(t, "cp1")
 	c.joins(t, "cp4", spec.RoleControlPlane)
@@ -96,7 +101,6 @@ func testOldKubeadm(t *testing.T, c *cluster) {
 	c.voters(t, "cp2")
 	c.restoresInPlace(t, "cp2")
 	c.podsWork(t, "cp2", "w1")
-	c.workloadUnchanged(t, "cp2", "w1", workload)
 }
 
 // testOldUnits renews the expired certificates of hand-written units with Kubernetes 1.17 and etcd 3.3, and goes from three control

@@ -56,13 +56,16 @@ func (l *checker) etcdVersion() {
 	if l.ob.Have.Origins.EtcdUnmanaged() {
 		fix = "upgrade etcd manually"
 	} else if l.ob.Have.Origins.Cloned(model.Etcd) {
-		fix = "set artifacts.versions.etcd to " + release.Newest("etcd", release.EtcdForKubeadm.Version) + " or newer"
+		fix = "set artifacts.versions.etcd to " + release.EtcdForOldClusters + " or newer"
+	}
+	if origins := l.ob.Have.Origins; (origins.EtcdUnmanaged() || origins.Cloned(model.Etcd)) && l.crosses(release.ValidEtcdAuthority) {
+		fix += ", but to no version after " + release.EtcdForOldClusters + " until the cluster runs " + release.ValidEtcdAuthority.String()
 	}
 	for _, is := range l.ob.Etcd.Status {
 		if !managed && is.Version != "" && release.Compare(is.Version, version) < 0 {
 			version = is.Version
 		}
-		if len(l.From) > 0 && release.EtcdMayReject(release.Since(release.Minor(l.From[0])+1).String(), is.Version) {
+		if first := release.Upgrades + 1; l.crosses(first) && release.EtcdMayReject(first.String(), is.Version) {
 			l.note(finding.Error, "etcd", "use etcd "+release.EtcdForOldClusters+" until "+release.ValidEtcdAuthority.String(),
 				"etcd %s may reject all requests from the API servers of 1.22 and 1.23", is.Version)
 			return

@@ -54,7 +54,10 @@ func (b builder) build(file *spec.Cluster, n artifact.Needed, own []string) (err
 // singleImages splits the image set for a cluster whose nodes get their images individually.
 func (b builder) singleImages(file *spec.Cluster, n artifact.Needed) error {
 	refs, err := goal.SingleImages(file, b.v, n.Images)
-	if len(refs) == 0 {
+	if err == nil && slices.Contains(n.Images, "kube-proxy") && (len(refs) > 0 || !release.Recent.In(b.v.Kubernetes)) {
+		b.ProxyModes, err = b.store.ProxyModes(b.Images)
+	}
+	if err != nil || len(refs) == 0 {
 		return err
 	}
 	b.Single = map[string]artifact.File{}
@@ -63,8 +66,7 @@ func (b builder) singleImages(file *spec.Cluster, n artifact.Needed) error {
 			return err
 		}
 	}
-	b.ProxyModes, err = b.store.ProxyModes(b.Images)
-	return err
+	return nil
 }
 
 // emulators fetches the newer binaries or images for a control plane that emulates an older version.

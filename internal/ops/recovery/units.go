@@ -54,9 +54,13 @@ func (s Survey) savedUnits(do goal.Recovery, old contents) error {
 	}
 	if was, want := release.Series(old.etcdVersion), g.Artifacts.Versions.Etcd; slices.Contains(units, model.Etcd) && was != "" &&
 		was != release.Series(want) {
+		newest := release.Newest("etcd", old.etcdVersion)
+		if was == release.Series(release.EtcdForOldClusters) && release.EtcdMayReject(g.Artifacts.Versions.Kubernetes, newest) {
+			newest = release.EtcdForOldClusters
+		}
 		return fmt.Errorf("the snapshot is of etcd %s, and quorate would install %s, because a backup has no binaries. Set "+
 			"spec.artifacts.versions.etcd to the version that you ran, or to %s", was, want,
-			cmp.Or(release.Newest("etcd", old.etcdVersion), "another patch of "+was))
+			cmp.Or(newest, "another patch of "+was))
 	}
 	if from, _ := g.SavedHost(model.APIServer); slices.Contains(units, model.APIServer) && g.File.Spec.LoadBalancer.Kind == spec.NoBalancer &&
 		from.Address != g.Host(do.At).Node.Address {

@@ -71,6 +71,8 @@ func (s *Status) versions(ob *observe.Observation) {
 		})
 		if len(one.Running) > 0 && one.asFile() && !harmful {
 			one.Advice = release.Advice(strings.Replace(one.Component, model.APIServer.String(), "kubernetes", 1), one.File)
+		} else if harmful && one.asFile() && release.Compare(one.File, release.EtcdForOldClusters) < 0 {
+			one.Advice = "etcd " + one.File + " has known flaws; artifacts.versions.etcd: " + release.EtcdForOldClusters + " fixes them"
 		}
 		s.Versions = append(s.Versions, one)
 	}

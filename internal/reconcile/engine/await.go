@@ -27,6 +27,10 @@ func (w *work) awaited(ob *observe.Observation) (hosts map[model.HostID]bool, ap
 	for _, r := range w.active {
 		switch {
 		case !r.did:
+		case r.about.Kind == "add-voter": // the other members have lost quorum, and queries to them would time out
+			for _, id := range ob.Have.Critical() {
+				hosts[id] = true
+			}
 		case ob.API.Err == nil && !r.seenMidway(ob) && toldByAPI(r.step, ob.Have):
 			api = true
 		default:

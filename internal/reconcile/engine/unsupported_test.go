@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
@@ -30,11 +31,13 @@ func TestUnsupportedJoins(t *testing.T) {
 		"member of 3.3":   {"v1.17.5", "3.3.10", blank, false, "no learners"},
 		"worker with 3.3": {"v1.17.5", "3.3.10", worker, false, ""},
 		"member of 3.4":   {"v1.17.5", "3.4.3", blank, false, ""},
+		"cgroup v2":       {"v1.18.8", "3.4.3", worker, false, "cgroup v2"},
 		"restore":         {"v1.14.10", "3.3.10", blank, true, ""},
 	} {
 		ob := &observe.Observation{Goal: &goal.Goal{}}
 		ob.Goal.Artifacts.Versions.Kubernetes = c.kubernetes
 		ob.Etcd.Status = map[model.HostID]etcd.Status{"a": {Version: c.etcd}}
+		ob.Facts = map[model.HostID]inspect.Facts{"b": {CgroupV1: name != "cgroup v2"}}
 		hosts := model.New("t")
 		hosts.Put("a", adopted)
 		hosts.Put("b", c.second)

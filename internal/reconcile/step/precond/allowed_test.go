@@ -19,3 +19,19 @@ func TestUnsupportedUpgrades(t *testing.T) {
 		}
 	}
 }
+
+func TestEtcdThatRejectsTheAPIServer(t *testing.T) {
+	for _, c := range []struct {
+		kubernetes, etcd string
+		refused          bool
+	}{{"v1.23.6", "3.5.37", true}, {"v1.23.6", "3.5.33", false}, {"v1.24.3", "3.5.37", false}} {
+		have := model.Host{Roles: model.ControlPlane | model.EtcdHost}
+		have.Components[model.APIServer].Version, have.Components[model.Etcd].Version = c.kubernetes, "3.5.1"
+		want, cluster := have, model.New("t")
+		want.Components[model.Etcd].Version = c.etcd
+		cluster.Put("a", have)
+		if got := refusedVersions(cluster, &have, &want); (got != "") != c.refused {
+			t.Errorf("etcd %s with Kubernetes %s: %q", c.etcd, c.kubernetes, got)
+		}
+	}
+}
