@@ -133,7 +133,7 @@ func TestCompare(t *testing.T) {
 // A removed host that now belongs to another cluster counts as gone.
 func TestTakenByAnother(t *testing.T) {
 	g := observetest.Three(t).Goal(t)
-	ob := &Observation{Facts: map[model.HostID]inspect.Facts{"old": {Marker: "test", Data: true,
+	ob := &Observation{Goal: g, Facts: map[model.HostID]inspect.Facts{"old": {Marker: "test", Data: true,
 		Links: map[string]string{"/opt/quorate/bin/etcd": "x"}}},
 		API: APIView{Departed: []kubeapi.Departed{{Name: "old", Address: "192.0.2.9"}}}}
 	if h := assemble(g, ob, time.Now()).Hosts["old"]; h.Up() || !h.Clean.Is(true) {
