@@ -49,6 +49,7 @@ func digest(c model.Cluster) uint64 {
 	maphash.WriteComparable(&h, c.MissingKeys)
 	maphash.WriteComparable(&h, c.ExpiredCA)
 	maphash.WriteComparable(&h, c.KubeVIP)
+	maphash.WriteComparable(&h, [2]bool{c.NoLearners, c.NoFirstLearner})
 	maphash.WriteComparable(&h, struct {
 		name, conflict   string
 		created          model.Known[bool]
@@ -65,7 +66,7 @@ func digest(c model.Cluster) uint64 {
 }
 
 func TestDigest(t *testing.T) {
-	if n := reflect.TypeFor[model.Cluster]().NumField(); n != 24 {
+	if n := reflect.TypeFor[model.Cluster]().NumField(); n != 26 {
 		t.Errorf("a cluster has %d fields: digest must know all but its scratch and frozen", n)
 	}
 	c := nothing()
