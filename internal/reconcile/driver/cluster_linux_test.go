@@ -12,6 +12,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/client/etcd"
@@ -150,6 +151,20 @@ func (w *cluster) populate(s *sandbox) {
 
 func (w *cluster) etcd(ctx context.Context) (*etcd.Client, error) {
 	c, err := etcd.Connect(ctx, hosttest.New("cp2"), &tls.Config{}, "cp2:2379")
+	if err != nil {
+		return nil, err
+	}
+	c.Etcd.Close()
+	// Of the calls that bypass the client's interfaces, the drivers make only the one for the member's version.
+	status := func(_ context.Context, method string, _, reply any, _ *grpc.ClientConn, _ grpc.UnaryInvoker, _ ...grpc.CallOption) error {
+		if r, is := reply.(*etcdserverpb.StatusResponse); is {
+			r.Version = "3.6.8"
+			return nil
+		}
+		return errors.New("unexpected call of " + method)
+	}
+	c.Etcd, err = clientv3.New(clientv3.Config{Endpoints: []string{"unix://" + w.t.TempDir() + "/none"},
+		DialOptions: []grpc.DialOption{grpc.WithChainUnaryInterceptor(status)}})
 	if err == nil {
 		c.Etcd.Cluster = members{}
 		w.t.Cleanup(func() { c.Close() })
