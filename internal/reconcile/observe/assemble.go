@@ -139,6 +139,9 @@ func assembleHost(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, 
 	h.EtcdUnresponsive = model.Is(o.HostsAt(g, o.withoutLeaderless(g, f.EtcdUnresponsive)))
 	o.noteRoutes(h, g, id, f)
 	h.Clean = model.Is(f.Marker == "" && len(f.Links) == 0 && !f.Data)
+	if h.Roles == 0 && h.Clean.Is(true) && !f.Up(model.Containerd) { // the unit of the distribution's package stays
+		h.Components[model.Containerd] = model.ComponentState{Disk: model.Is(""), Running: model.Is("")}
+	}
 	noteAdoption(h, g, f)
 }
 
