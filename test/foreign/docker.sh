@@ -1,8 +1,17 @@
 # shellcheck shell=bash
 # Sourced after lib.sh by the scripts that set up nodes on Docker. The lab needs --packages docker.io.
 
+# no_metadata HOST keeps old kubelets from asking for a cloud's instance metadata, which delays each start by up to 20 s.
+no_metadata() {
+	printf '%s\n' '[Unit]' 'After=network-online.target' 'Before=kubelet.service' '[Service]' 'Type=oneshot' \
+		'ExecStart=/usr/sbin/ip route replace unreachable 169.254.169.254' '[Install]' 'WantedBy=multi-user.target' |
+		put "$1" /etc/systemd/system/no-metadata.service
+	run "$1" systemctl enable -q --now no-metadata
+}
+
 # start_docker HOST CGROUP-DRIVER
 start_docker() {
+	no_metadata "$1"
 	# On the host's overlay root, Docker would fall back to vfs.
 	jq -n --arg driver "$2" '{"exec-opts": ["native.cgroupdriver=\($driver)"], "data-root": "/var/lib/containerd/docker",
 		"storage-driver": "overlay2"}' | put "$1" /etc/docker/daemon.json
@@ -28,6 +37,7 @@ start_docker() {
 
 # remove_docker HOST leaves only the containerd package, which a lab host could not download.
 remove_docker() {
+	no_metadata "$1"
 	on "$1" <<-'EOF'
 		systemctl stop docker.socket docker
 		dpkg --purge docker.io >/dev/null 2>&1 </dev/null
