@@ -69,9 +69,11 @@ func (s *Status) versions(ob *observe.Observation) {
 		harmful := v == model.Etcd && slices.ContainsFunc(ob.Versions(model.APIServer), func(api string) bool {
 			return release.EtcdMayReject(api, release.Newest("etcd", one.File))
 		})
-		if len(one.Running) > 0 && one.asFile() && !harmful {
+		switch {
+		case len(one.Running) == 0 || !one.asFile():
+		case !harmful:
 			one.Advice = release.Advice(strings.Replace(one.Component, model.APIServer.String(), "kubernetes", 1), one.File)
-		} else if harmful && one.asFile() && release.Compare(one.File, release.EtcdForOldClusters) < 0 {
+		case release.Compare(one.File, release.EtcdForOldClusters) < 0:
 			one.Advice = "etcd " + one.File + " has known flaws; artifacts.versions.etcd: " + release.EtcdForOldClusters + " fixes them"
 		}
 		s.Versions = append(s.Versions, one)
