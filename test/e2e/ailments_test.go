@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/check/doctor"
+	"quorate.dev/quorate/internal/util/finding"
 )
 
 // ailmentTools defines shell functions for the ailments, such as change FILE SED-SCRIPT, and back FILE to undo that.
@@ -69,7 +70,7 @@ func (c *cluster) ails(t *testing.T, name, host string) {
 
 // diagnosed waits until doctor's first cause comes from a check and contains says. If check is empty, it waits until doctor finds
 // nothing.
-func (c *cluster) diagnosed(t *testing.T, check, says string) {
+func (c *cluster) diagnosed(t *testing.T, check, says string) (first finding.Finding) {
 	t.Helper()
 	for begun := time.Now(); ; time.Sleep(2 * time.Second) {
 		var got doctor.Report
@@ -78,11 +79,12 @@ func (c *cluster) diagnosed(t *testing.T, check, says string) {
 			t.Fatal(err, r.err)
 		}
 		if len(got.Causes) > 0 {
-			t.Logf("%+v", got.Causes[0])
+			first = got.Causes[0]
+			t.Logf("%+v", first)
 		}
 		if check == "" && r.code == 0 || r.code == 1 && len(got.Causes) > 0 && got.Causes[0].Check == check &&
 			strings.Contains(got.Causes[0].Problem, says) {
-			return
+			return first
 		}
 		if time.Since(begun) > patience/3 {
 			t.Fatalf("want the cause %q:\n%s%s", check, got.Text(), r.err)

@@ -1,0 +1,85 @@
+//go:build lab
+
+package e2e
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/util/finding"
+)
+
+// accident is a way to break a cluster of cp1 and w1. Following the fix of doctor's first finding must repair it.
+type accident struct {
+	name        string
+	only        string                     // "created" or "adopted"; both if empty
+	cause       func(*testing.T, *cluster) // breaks the cluster
+	check, says string                     // the check of the first finding, and a part of its text
+	meanwhile   func(*testing.T, *cluster) // optional: checks the broken cluster, and does what the fix asks for without a command
+	afterwards  func(*testing.T, *cluster) // optional: checks the repaired cluster
+}
+
+// by returns a function that runs a script on a host, in which k is kubectl.
+func by(host, script string) func(*testing.T, *cluster) {
+	return func(t *testing.T, c *cluster) {
+		t.Helper()
+		c.on(t, host, ailmentTools+script)
+	}
+}
+
+// survives returns a scenario that causes each accident in turn, and follows doctor's advice.
+func survives(kind string, accidents []accident) func(*testing.T, *cluster) {
+	return func(t *testing.T, c *cluster) {
+		c.admin(t)
+		for _, a := range accidents {
+			if (a.only == "" || a.only == kind) && !t.Run(a.name, func(t *testing.T) { c.survive(t, a) }) {
+				return
+			}
+		}
+	}
+}
+
+func (c *cluster) survive(t *testing.T, a accident) {
+	for _, h := range c.of("") {
+		c.kubectl(t, h, "version", "--client") // installs k
+	}
+	a.cause(t, c)
+	first := c.diagnosed(t, a.check, a.says)
+	if a.meanwhile != nil {
+		a.meanwhile(t, c)
+	}
+	c.follow(t, first)
+	c.diagnosed(t, "", "")
+	c.nothingToDo(t)
+	c.kubectl(t, "cp1", "create", "configmap", "repaired")
+	c.kubectl(t, "cp1", "delete", "configmap", "repaired")
+	if a.afterwards != nil {
+		a.afterwards(t, c)
+	}
+}
+
+// follow runs the commands that a fix has in backquotes, up to its first alternative. Other commands than quorate's run on the
+// finding's host.
+func (c *cluster) follow(t *testing.T, f finding.Finding) {
+	t.Helper()
+	fix, _, _ := strings.Cut(f.Fix, "; or ")
+	for _, quoted := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(fix, -1) {
+		switch words := strings.Fields(quoted[1]); words[0] {
+		case "quorate":
+			args := append(words[1:], "-f", c.File)
+			if strings.Contains(run(t, c.dir, append(args, "--help")...).out, "-y, --yes") {
+				args = append(args, "--yes")
+			}
+			r := run(t, c.dir, args...)
+			if r.code == 3 && strings.Contains(r.err, "--accept-outage") { // a person would confirm it at the prompt
+				r = run(t, c.dir, append(args, "--accept-outage")...)
+			}
+			r.want(t, 0)
+		case "kubectl":
+			by("cp1", "k"+strings.TrimPrefix(quoted[1], "kubectl"))(t, c)
+		default:
+			c.on(t, f.Host, quoted[1])
+		}
+	}
+}
