@@ -6,13 +6,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/check/cis"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
-// doctorCommand returns `quorate doctor` and its subcommands, which check hosts without making a plan.
+// doctorCommand returns `quorate doctor` and its subcommands.
 func doctorCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "doctor", Example: "  quorate doctor -f prod.yaml\n  quorate doctor hosts -f prod.yaml\n  quorate doctor lb haproxy.cfg",
@@ -27,7 +28,7 @@ For a cluster that quorate did not create, first write a cluster file with quora
 		if _, err := os.Stat(t.file); len(args) > 0 || err != nil && cmd.Flags().NFlag() == 0 {
 			return subcommands(cmd, args)
 		}
-		s, ob, err := t.observe(cmd, noArtifacts)
+		s, ob, err := t.observe(cmd, artifactNamesForDoctor)
 		if err != nil {
 			return err
 		}
@@ -35,6 +36,15 @@ For a cluster that quorate did not create, first write a cluster file with quora
 		r := s.diagnose(cmd, ob)
 		return f.findings(cmd, r.Text(), "doctor", r, r.OK())
 	})
+}
+
+// artifactNamesForDoctor is like artifactNames, but does without whatever is unavailable, because doctor shows no changes.
+func artifactNamesForDoctor(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
+	arts, err := t.fetcher(cmd, file).Names(cmd.Context(), func(string, error) error { return nil }, func(artifact.File, string) {})
+	if err != nil {
+		return noArtifacts(cmd, t, file)
+	}
+	return arts, nil
 }
 
 func cisCommand() *cobra.Command {

@@ -13,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/internal/check/doctor"
 	"quorate.dev/quorate/internal/check/support"
+	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/ops/status"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -75,5 +76,14 @@ func (s *session) journalEnd(cmd *cobra.Command) string {
 
 func (s *session) diagnose(cmd *cobra.Command, ob *observe.Observation) doctor.Report {
 	st, api := status.Of(ob, nil, "", time.Now()), s.engine.AnyAPI(cmd.Context(), ob)
-	return doctor.Gather(cmd.Context(), ob, s.hosts, api).Judge(st.Failures(), st.Unknown)
+	r := doctor.Gather(cmd.Context(), ob, s.hosts, api).Judge(st.Failures(), st.Unknown)
+	if len(ob.LoggedIn()) == 0 || plan.Make(ob.Have, ob.Goal.Want, step.Rules()).Empty() && !s.engine.KeepsVersions() {
+		return r
+	}
+	if change, err := s.operation(apply.Operation{}).Plan(cmd.Context()); err != nil {
+		r.Unknown = append(r.Unknown, "the plan could not be checked: "+err.Error())
+	} else {
+		r.AddPlan(change.Plan())
+	}
+	return r
 }

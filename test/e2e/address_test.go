@@ -245,7 +245,7 @@ func testMoveSwap(t *testing.T, c *cluster) {
 		_, err := c.try(t.Context(), "cp1", `ss -Htn state established sport = :6443 | grep -F "$1"`, address.String())
 		return err
 	})
-	run(t, c.dir, "doctor", "-f", c.File).want(t, 1).says(t, fmt.Sprintf("change cp2's `address: %s` to `address: %s`", old, address))
+	run(t, c.dir, "doctor", "-f", c.File).want(t, 1).says(t, fmt.Sprintf("change cp2's address from %s to %s", old, address))
 	c.setAddresses(t, "w2", old)
 	c.editAddresses(t)
 	c.rescan(t, "w2")

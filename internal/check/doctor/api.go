@@ -46,7 +46,7 @@ func unavailableAPIs(ctx context.Context, get kubeapi.Getter) ([]object, error) 
 func (s *Seen) aggregatedAPIs(found say) {
 	for _, o := range s.apiServices {
 		message, _ := o.unavailable()
-		found("", "restore its pods; if they are gone for good, run kubectl delete apiservice "+o.Name,
+		found("", "restore its pods; if they are gone for good, run `kubectl delete apiservice "+o.Name+"`",
 			"the APIService %s is unavailable, which keeps namespaces from being deleted: %s", o.Name, message)
 	}
 }

@@ -46,7 +46,7 @@ func (s *Seen) addresses(found say) {
 func (s *Seen) plugins(found say) {
 	fix := "install a network plugin; if one is installed, check why its pod has not written a CNI configuration on this host"
 	if s.Goal.Bridged() {
-		fix = "quorate apply"
+		fix = runApply
 	}
 	for _, id := range s.nodes() {
 		if n := s.API.Nodes[id]; !n.Ready && n.Why == kubeapi.NoPlugin {
@@ -69,7 +69,8 @@ func (s *Seen) dnsLoop(found say) {
 	for _, p := range s.pods {
 		if strings.Contains(s.podLogs[p.Name], loopSign) {
 			found(model.HostID(p.Spec.NodeName), "point the kubelet's resolvConf to a file with real name servers and no loopback address, or "+
-				"fix `forward` in the Corefile; then delete the pod", "%s forwards DNS queries to itself and exits", p.Name)
+				"fix the forward plugin in the Corefile; then run `kubectl -n kube-system delete pod "+p.Name+"`",
+				"%s forwards DNS queries to itself and exits", p.Name)
 		}
 	}
 }
@@ -77,7 +78,8 @@ func (s *Seen) dnsLoop(found say) {
 func (s *Seen) failingPods(found say) {
 	for _, p := range s.pods {
 		if _, word := failing(p); word != "" && !strings.Contains(s.podLogs[p.Name], loopSign) {
-			found(model.HostID(p.Spec.NodeName), "kubectl -n kube-system describe pod "+p.Name, "the pod %s is in state %s", p.Name,
+			found(model.HostID(p.Spec.NodeName), "look for the cause with `kubectl -n kube-system describe pod "+p.Name+"`",
+				"the pod %s is in state %s", p.Name,
 				strings.TrimSuffix(word+": "+fatalLine(s.podLogs[p.Name]), ": "))
 		}
 	}
@@ -129,7 +131,7 @@ func (s *Seen) hairpins(found say) {
 func (s *Seen) masquerading(found say) {
 	for _, id := range s.LoggedIn() {
 		if table, _, _ := strings.Cut(s.hosts[id].Text("masquerade"), "\n"); table != "" && s.Goal.Bridged() {
-			found(id, "run systemctl reload-or-restart "+s.Goal.LayoutOn(id).Unit(model.PodNetwork)+", and find out what flushes nftables",
+			found(id, "run `systemctl reload-or-restart "+s.Goal.LayoutOn(id).Unit(model.PodNetwork)+"`, and find out what flushes nftables",
 				"the rule in the nftables table %s is gone, so traffic from pods to addresses outside the cluster is not masqueraded", table)
 		}
 	}
@@ -155,7 +157,7 @@ func (s *Seen) oldKubeconfig(found say) {
 		return
 	}
 	if _, err := ca.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: ca.NotBefore}); err != nil {
-		found("", "get a new kubeconfig with quorate kubeconfig, or fix KUBECONFIG",
+		found("", "get a new kubeconfig with `quorate kubeconfig --merge`; or fix KUBECONFIG",
 			"%s on this machine trusts a different CA for %s (x509: certificate signed by unknown authority)", to.LocationOfOrigin, to.Server)
 	}
 }

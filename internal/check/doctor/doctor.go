@@ -39,7 +39,9 @@ func (c Causes) MarshalJSON() ([]byte, error) {
 	})
 }
 
-// say records a finding of a check.
+const runApply = "run `quorate apply`"
+
+// say records a finding of a check. Its fix has each command in backquotes, in order, and alternatives after "; or ".
 type say func(on model.HostID, fix, format string, args ...any)
 
 // checks are in dependency order. A finding becomes a symptom of an earlier one on the same host whose check is listed in after.
@@ -103,6 +105,7 @@ func (s *Seen) Judge(problems, unknown []string) Report {
 		})
 	}
 	s.setRiskLevels(r.Causes)
+	r.addObstacles(s.Have)
 	return r
 }
 
@@ -131,7 +134,7 @@ func (r Report) Text() string {
 	causes := r.Causes
 	if len(causes) == 0 {
 		causes = Causes{{Level: finding.Note, Problem: "no cause was found for the symptoms below",
-			Fix: "run quorate plan, or collect a support bundle with quorate support"}}
+			Fix: "run `quorate plan`; or collect a support bundle with `quorate support`"}}
 	}
 	return finding.Text(causes, r.Unknown...) + skipped + "symptoms:\n  " + strings.Join(r.Symptoms, "\n  ") + "\n"
 }

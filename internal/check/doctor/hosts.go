@@ -16,10 +16,12 @@ const (
 	leastFree = 100 << 20 // etcd allocates its WAL 64 MiB at a time
 	leastRun  = 16 << 20  // systemd refuses to reload with less in /run
 	slowSyncs = 3
+
+	wrongClock = "its clock differs from this machine's by"
 )
 
 func (s *Seen) clocks(found say) {
-	const fix = "correct the clock that is wrong and enable time synchronization: timedatectl set-ntp true"
+	const fix = "correct the clock that is wrong and enable time synchronization there with `timedatectl set-ntp true`"
 	all := s.LoggedIn()
 	off := func(from time.Duration) []model.HostID {
 		return slices.DeleteFunc(slices.Clone(all), func(id model.HostID) bool { return !observe.ClockSkewed(s.Facts[id].Offset - from) })
@@ -30,7 +32,7 @@ func (s *Seen) clocks(found say) {
 			found("", fix, "this machine's clock differs from the hosts' clocks by %s", by.Abs().Round(time.Second))
 			return
 		}
-		found(id, fix, "the clock differs from this machine's by %s", by.Abs().Round(time.Second))
+		found(id, fix, "%s %s", wrongClock, by.Round(time.Second))
 	}
 }
 
@@ -57,7 +59,7 @@ func (s *Seen) disks(found say) {
 func (s *Seen) runtimes(found say) {
 	for _, id := range s.LoggedIn() {
 		if unit := s.Goal.LayoutOn(id).Unit(model.Containerd); s.hosts[id].Text("runtime") == "28" {
-			found(id, "if this persists, run systemctl restart "+unit, "%s accepted a connection but did not respond within 2 s", unit)
+			found(id, "if this persists, run `systemctl restart "+unit+"`", "%s accepted a connection but did not respond within 2 s", unit)
 		} else if blocked := strings.Fields(s.hosts[id].Text("blocked")); len(blocked) > 0 {
 			found(id, "remove the firewall or NAT rule that matches this port; kubectl exec, attach and port-forward need the streaming port",
 				"%s listens on %s, but connections from the node itself fail", unit, strings.Join(blocked, ", "))
@@ -68,7 +70,7 @@ func (s *Seen) runtimes(found say) {
 func (s *Seen) expiredTokens(found say) {
 	for _, id := range s.LoggedIn() {
 		if token := s.hosts[id].Text("token"); token != "" && s.Facts[id].KubeletCert == nil && s.tokens != nil && !s.tokens[token] {
-			found(id, "run quorate apply, which needs no token, or join again with a new token from quorate token create",
+			found(id, runApply+", which needs no token; or join again with a new token from `quorate token create`",
 				"the kubelet has no certificate yet, and its bootstrap token %s has expired or was deleted", token)
 		}
 	}
@@ -107,7 +109,7 @@ var signs = []struct {
 		"fix the flag; a list is a single comma-separated value without spaces, quoted when inside YAML's { } and [ ]"},
 	{regexp.MustCompile(`read-only file system`), "make that path writable or configure another; for volume plugins, set " +
 		"the kubelet's volumePluginDir and the controller-manager's flex-volume-plugin-dir"},
-	{regexp.MustCompile(`address already in use`), "stop the process that listens on that port; ss -ltnp shows it"},
+	{regexp.MustCompile(`address already in use`), "stop the process that listens on that port; `ss -ltnp` shows it"},
 	{regexp.MustCompile(`failed to load (?i:kubelet) config file`), "fix that file"},
 }
 
@@ -143,6 +145,10 @@ func (s *Seen) settings(found say) {
 	for _, id := range s.LoggedIn() {
 		for _, v := range s.down(id) {
 			if words, fix := s.ending(id, v); fix != "" {
+				if h := s.Have.Hosts[id]; !s.Goal.Host(id).Services[v].IsAdopted() &&
+					model.Differs(h.Components[v].Disk, s.Goal.Want.Hosts[id].Components[v].Disk) {
+					fix = runApply + ", because its configuration differs from the cluster file; or " + fix
+				}
 				found(id, fix, "%s exits with: %s", v, words)
 			}
 		}
@@ -165,13 +171,17 @@ func (s *Seen) services(found say) {
 	slices.SortStableFunc(all, func(a, b instance) int { return s.rank(a.id, a.v) - s.rank(b.id, b.v) })
 	for _, i := range all {
 		is := s.Facts[i.id].Services[i.v]
+		if at := s.Goal.LayoutOn(i.id); is.Pod {
+			is.Logs = "tail -n 50 " + at.Kubelet.PodLogs + "/kube-system_" + at.Unit(i.v) + "-*/*/*.log"
+		}
 		if is.Young {
 			is.Word = "starting again"
 		}
 		if words, fix := s.ending(i.id, i.v); words == "" {
-			found(i.id, "run quorate apply to start it", "%s is %s", i.v, is.Word)
+			found(i.id, runApply+" to start it", "%s is %s", i.v, is.Word)
 		} else if fix == "" {
-			found(i.id, "run quorate plan, and on the host: "+is.Logs, "%s is %s; from its log: %s", i.v, is.Word, words)
+			found(i.id, runApply+"; or, if it keeps exiting, read its log on the host with `"+is.Logs+"`",
+				"%s is %s; from its log: %s", i.v, is.Word, words)
 		}
 	}
 }

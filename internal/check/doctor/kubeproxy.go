@@ -42,6 +42,15 @@ func lastProxyUpdate(metrics string) (last time.Time, known bool) {
 	return last, strings.Contains(metrics, "process_start_time_seconds") && strings.Contains(metrics, "last_queued")
 }
 
+// restartProxy says how to restart a node's kube-proxy, which is a unit or a pod.
+func (s *Seen) restartProxy(id model.HostID) string {
+	if is := s.Facts[id].Services[model.KubeProxy]; is.Installed && !is.Pod {
+		return "restart kube-proxy with `systemctl restart " + s.Goal.LayoutOn(id).Unit(model.KubeProxy) + "`"
+	}
+	return "restart kube-proxy with `kubectl -n kube-system delete pod -l k8s-app=kube-proxy --field-selector spec.nodeName=" +
+		string(id) + "`"
+}
+
 // kubeProxies finds a kube-proxy that no longer updates its rules. Requests cannot show that, because the old rules keep working.
 func (s *Seen) kubeProxies(found say) {
 	const effect = "so this node does not follow changes to Services"
@@ -53,14 +62,14 @@ func (s *Seen) kubeProxies(found say) {
 			found(id, "check kube-proxy's DaemonSet or unit; if the network plugin has replaced it, reboot the node to remove the rules",
 				"kube-proxy is not running, but its rules are still in place and are no longer updated")
 		case state == "stopped":
-			found(id, "restart kube-proxy on this node", "the kube-proxy process is stopped by a signal, %s", effect)
+			found(id, s.restartProxy(id), "the kube-proxy process is stopped by a signal, %s", effect)
 		case state == "000 28":
-			found(id, "if this persists, restart kube-proxy on this node", "kube-proxy did not respond to its health check within 3 s")
+			found(id, "if this persists, "+s.restartProxy(id), "kube-proxy did not respond to its health check within 3 s")
 		case state == "503 0":
 			found(id, "check kube-proxy's log for errors from iptables, nft or IPVS",
 				"kube-proxy reports that it has not applied pending changes to its rules, %s", effect)
 		case known && newest.CreationTimestamp.Sub(last.Add(-s.Facts[id].Offset)) > proxyLag:
-			found(id, "check kube-proxy's log, its credentials and the API server address that it uses; then restart it",
+			found(id, "check kube-proxy's log, its credentials and the API server address that it uses; then "+s.restartProxy(id),
 				"kube-proxy has received no change since before the Service %s/%s was created, %s", newest.Namespace, newest.Name, effect)
 		}
 	}

@@ -81,8 +81,8 @@ func (s *Seen) moves(found say) {
 			found(id, fix, "it does not have the address %s", address)
 		case !move.Active():
 		case move.Begun || move.Gone:
-			found(id, "run quorate apply; afterwards quorate doctor refs --gone "+model.Join(move.From.List(), ",")+
-				" lists what still has the previous address", "its move from %s to %s is not finished", move.From, address)
+			found(id, runApply+"; afterwards `quorate doctor refs --gone "+model.Join(move.From.List(), ",")+
+				"` lists what still has the previous address", "its move from %s to %s is not finished", move.From, address)
 		case !move.From.Has(s.API.Nodes[id].Address): // otherwise the check of node addresses reports it
 			found(id, applyAddress(address), "it is configured for the address %s, but the cluster file says %s", move.From, address)
 		}
@@ -91,7 +91,7 @@ func (s *Seen) moves(found say) {
 
 // applyAddress is the fix for a host that has its address from the file, but uses another. Either may have been edited by mistake.
 func applyAddress(address string) string {
-	return "run quorate apply if " + address + " is the right address; otherwise correct the file"
+	return "if " + address + " is the right address, " + runApply + "; or correct the file"
 }
 
 // edit describes how to give a host another address in the file.
@@ -101,5 +101,5 @@ func (s *Seen) edit(id model.HostID, address string) string {
 	if h.Internal() != h.Address {
 		key = "internalAddress"
 	}
-	return fmt.Sprintf("in the file, change %s's `%s: %s` to `%[2]s: %[4]s`, and run quorate apply", id, key, h.Internal(), address)
+	return fmt.Sprintf("in the file, change %s's %s from %s to %s, and run `quorate apply`", id, key, h.Internal(), address)
 }

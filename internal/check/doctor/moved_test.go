@@ -21,7 +21,7 @@ func TestOtherAddressIsNoUnfinishedMove(t *testing.T) {
 		node string
 		want string
 	}{
-		{model.Move{From: from}, other, "run quorate apply if 192.0.2.1 is the right address; otherwise correct the file: the node has"},
+		{model.Move{From: from}, other, "if 192.0.2.1 is the right address, run `quorate apply`; or correct the file: the node has"},
 		{model.Move{From: from}, own, "it is configured for the address 192.0.2.15, but the cluster file says 192.0.2.1"},
 		{model.Move{From: from, Begun: true}, own, "its move from 192.0.2.15 to 192.0.2.1 is not finished"},
 		{model.Move{From: from, Gone: true}, own, "is not finished"},

@@ -31,7 +31,7 @@ func (s *Seen) podsWithOldCA(found say) {
 		return
 	}
 	end, _ := s.Shared.CA.ExpiryBeforeExtension()
-	found("", "re-create them, or have them evicted with quorate rotate ca --extend --restart-pods",
+	found("", "have them evicted with `quorate rotate ca --extend --restart-pods`; or re-create them yourself",
 		"these pods are older than the extension of the Kubernetes CA, and may trust only its old certificate, which %s: %s",
 		observe.Expiry{NotAfter: end}.When(s.now), certs.PodNames(s.oldCAPods, 10))
 }

@@ -19,5 +19,5 @@ func TestStoppedRecorderIsACause(t *testing.T) {
 		Facts: map[model.HostID]inspect.Facts{"a": {Agent: inspect.Agent{Recorder: model.Installed{Digest: "x"}, Report: agent.Report{At: now}}}},
 		Goal: &goal.Goal{File: file, Hosts: map[model.HostID]*goal.Host{"a": {}},
 			Want: model.Cluster{Hosts: map[model.HostID]model.Host{"a": {}}}}}}
-	testenv.Contains(t, s.Judge(nil, nil).Text(), "the history recorder is stopped", "run quorate apply")
+	testenv.Contains(t, s.Judge(nil, nil).Text(), "the history recorder is stopped", "run `quorate apply`")
 }

@@ -72,7 +72,7 @@ func toleratesNode(p corev1.Pod, n corev1.Node) bool {
 func (s *Seen) taints(found say) {
 	if len(s.repelled) > 0 {
 		p := s.repelled[0]
-		found("", "uncordon or repair a node, remove its taint, or give the pod a toleration; kubectl describe nodes shows the taints",
+		found("", "uncordon or repair a node, remove its taint, or give the pod a toleration; `kubectl describe nodes` shows the taints",
 			"every node has a taint that the pod %s/%s does not tolerate: %s", p.Namespace, p.Name, schedulingFailure(p))
 	}
 }

@@ -103,7 +103,7 @@ func (j judge) kernel(n *node, r *Result) {
 	const bridgeFilter = "net.bridge.bridge-nf-call-iptables"
 	off := func(key string) bool { return n.settings.Text(strings.ReplaceAll(key, ".", "/")) == "0" }
 	fix := func(key string) string {
-		return "run sysctl -w " + key + "=1, and correct any sysctl configuration file that turns it off"
+		return "run `sysctl -w " + key + "=1`, and correct any sysctl configuration file that turns it off"
 	}
 	switch bridge := parseAddresses(n.settings.Text("bridge")); {
 	case n.failed() && len(bridge) > 0:

@@ -51,7 +51,7 @@ func (w Webhook) Problem() string {
 
 // Fix returns the advice that goes with Problem.
 func (w Webhook) Fix() string {
-	return "restore its pods; if they are gone for good, run kubectl delete " + w.Kind + "webhookconfiguration " + w.Configuration
+	return "restore its pods; if they are gone for good, run `kubectl delete " + w.Kind + "webhookconfiguration " + w.Configuration + "`"
 }
 
 // WebhookConfigurations lists the mutating or validating configurations. It decodes both into the validating type, whose fields they

@@ -120,6 +120,10 @@ func (s *Status) units(ob *observe.Observation, id model.HostID, h *Host) {
 		if goal.Services[v] == nil {
 			continue
 		}
+		if dropIn, is := ob.ReplacedCommand(id, v); is {
+			s.overridden = true
+			s.note("%s: %s", id, dropIn.Summary())
+		}
 		u := f.Services[v]
 		one := Unit{Name: v.String(), Up: u.Up, State: u.Word, Restarts: u.Restarts}
 		if !one.Up {

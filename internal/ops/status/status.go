@@ -54,7 +54,8 @@ type Status struct {
 	// OtherCertificates are those that apply does not renew: CAs, the kubelets' own, and those in users' kubeconfigs.
 	OtherCertificates []OtherCertificate `json:"otherCertificates"`
 
-	blind bool // no host in the file could be queried
+	blind      bool // no host in the file could be queried
+	overridden bool // a drop-in replaces the command of a unit
 }
 
 // Host is the state of one host.

@@ -93,6 +93,8 @@ func (s Status) verdict(b *plain.Table) {
 		b.WriteString("  1 change pending: run quorate plan\n")
 	case *s.Changes > 0:
 		fmt.Fprintf(b, "  %d changes pending: run quorate plan\n", *s.Changes)
+	case s.differs():
+		b.WriteString("  no changes pending: apply would not resolve what is listed below\n")
 	default:
 		b.WriteString("  matches the file\n")
 	}
@@ -114,6 +116,13 @@ func (s Status) verdict(b *plain.Table) {
 			fmt.Fprintf(b, "  newer: %s\n", v.Advice)
 		}
 	}
+}
+
+// differs reports whether the status shows something that is not, or may not be, as the file says.
+func (s Status) differs() bool {
+	return s.overridden || len(s.Failures())+len(s.differing()) > 0 ||
+		slices.ContainsFunc(s.Hosts, func(h Host) bool { return h.Why != "" && len(h.Roles) > 0 }) ||
+		slices.ContainsFunc(s.Certificates, func(c Certificate) bool { return c.Problem != "" })
 }
 
 func (h Host) row() []string {

@@ -9,11 +9,11 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-const recorderLog = "journalctl -u quorate-history"
+const recorderLog = "`journalctl -u quorate-history`"
 
 func failedBackups(id model.HostID, report agent.Report) []Risk {
 	return lists.Map(report.BackupFailures(), func(problem string) Risk {
-		return maintenanceRisk("backup", id, "fix the cause, then retry on that host: systemctl start quorate-keep",
+		return maintenanceRisk("backup", id, "fix the cause, then retry on that host: `systemctl start quorate-keep`",
 			"the maintenance timer %s", problem)
 	})
 }
@@ -104,7 +104,7 @@ func (o *Observation) historyRisks(now time.Time) (risks []Risk) {
 		switch hostNow := now.Add(f.Offset); {
 		case unit.Digest == "": // it is not installed yet
 		case !unit.Valid:
-			risk("run quorate apply", "the history recorder is stopped or disabled")
+			risk("run `quorate apply`", "the history recorder is stopped or disabled")
 		case r.At.IsZero() || hostNow.Sub(r.At) > agent.LateHistory:
 			risk("check "+recorderLog, "the history recorder does not report")
 		case r.RecordLag() > agent.LateHistory:

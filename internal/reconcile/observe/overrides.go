@@ -41,6 +41,6 @@ func (o *Observation) ReplacedCommand(id model.HostID, v model.Component) (findi
 	return finding.Finding{
 		Problem: fmt.Sprintf("%s sets ExecStart, so %s does not get the command line from the cluster file",
 			plain.Line(strings.Join(files, ", ")), v),
-		Fix: fmt.Sprintf("put any flags that you need in the cluster file, remove the ExecStart lines, and run: systemctl daemon-reload && "+
-			"systemctl restart %s", s.Name)}, len(files) > 0
+		Fix: fmt.Sprintf("put any flags that you need in the cluster file, remove the ExecStart lines, and run `systemctl daemon-reload && "+
+			"systemctl restart %s`", s.Name)}, len(files) > 0
 }

@@ -18,7 +18,8 @@ const (
 	// lateRun is how long the maintenance timer may go without a run, and how long a snapshot may be overdue.
 	lateRun = 20 * time.Minute
 
-	timerLog = "journalctl -u quorate-keep"
+	timerLog = "`journalctl -u quorate-keep`"
+	runTimer = "run it now with `systemctl start quorate-keep`, and check " + timerLog
 )
 
 // Risk is something that has expired or will, or a failure of backups. Host is empty if it concerns the whole cluster.
@@ -115,12 +116,13 @@ func (o *Observation) timerRisks(now time.Time) (risks []Risk) {
 		f := o.Facts[id]
 		switch k := f.Agent; {
 		case k.Timer.Digest != "" && !k.Timer.Valid:
-			risks = append(risks, maintenanceRisk("timer", id, "run quorate apply", "the maintenance timer is disabled, or its binary is missing"))
+			risks = append(risks, maintenanceRisk("timer", id, "run `quorate apply`",
+				"the maintenance timer is disabled, or its binary is missing"))
 		case k.Timer.Digest == "" && k.Report.At.IsZero(): // it is not installed yet
 		case k.Report.At.IsZero() && !k.Installed.IsZero() && now.Add(f.Offset).Sub(k.Installed) > lateRun:
-			risks = append(risks, maintenanceRisk("timer", id, "check "+timerLog, "the maintenance timer has never reported a run"))
+			risks = append(risks, maintenanceRisk("timer", id, runTimer, "the maintenance timer has never reported a run"))
 		case !k.Report.At.IsZero() && now.Add(f.Offset).Sub(k.Report.At) > lateRun:
-			risks = append(risks, maintenanceRisk("timer", id, "check "+timerLog+", and run quorate plan",
+			risks = append(risks, maintenanceRisk("timer", id, runTimer,
 				"the maintenance timer has not reported a run since %s", Minute(k.Report.At)))
 		}
 	}
@@ -148,7 +150,7 @@ func (o *Observation) backupRisks(now time.Time) (risks []Risk) {
 			failures = append(failures, fmt.Sprintf("%s %s", id, p))
 		}
 	}
-	const fix = "take one now with quorate etcd snapshot, and check " + timerLog + " on the etcd hosts"
+	const fix = "take one now with `quorate etcd snapshot save`, and check " + timerLog + " on the etcd hosts"
 	every := time.Duration(keep.Snapshots.EveryHours) * time.Hour
 	switch {
 	case !allReported: // an unreachable host may have a newer snapshot
