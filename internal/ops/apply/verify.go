@@ -56,7 +56,8 @@ func (c *Change) verified(ctx context.Context, change func() error) error {
 		return err
 	}
 	for _, r := range deferred.Steps { // a node that cannot finish joining yet is left to the next apply
-		if !e.LastObserved().API.Nodes[r.Step.Host].Ready {
+		// Its Node stays Ready for a while after the kubelet has stopped.
+		if ob := e.LastObserved(); !ob.API.Nodes[r.Step.Host].Ready || !ob.Have.At(r.Step.Host).Runs(model.Kubelet) {
 			changed = lists.Without(changed, []model.HostID{r.Step.Host})
 		}
 	}

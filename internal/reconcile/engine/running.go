@@ -169,7 +169,8 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) remote.Env {
 	recovery, _ := ob.RecoveryOn(id)
 	return remote.Env{
 		Host: e.observer.Hosts[id], Goal: ob.Goal, Have: ob.Have, Files: f.Files, Shared: ob.Shared, Joined: ob.Joined(id),
-		CrashLooping: f.CrashLooping, Listed: ob.Etcd.Members, Past: ob.Past(), DataOf: f.DataOf, LivingEtcd: ob.LiveEtcd(),
+		KubeletLostFiles: len(f.KubeletFiles.Lost) > 0,
+		CrashLooping:     f.CrashLooping, Listed: ob.Etcd.Members, Past: ob.Past(), DataOf: f.DataOf, LivingEtcd: ob.LiveEtcd(),
 		Fence: ob.Fence(id), Recovery: recovery, Depot: &e.depot, KubeletCert: f.KubeletCert, Trusted: f.Trusted,
 		KubeletEmbedded: f.KubeletEmbedded, KubeletServing: f.KubeletServing, KubeVIPToReissue: f.KubeVIPToReissue(ob.Shared),
 		Drain: remote.Draining{Until: time.Now().Add(e.DrainTime), Force: e.ForceDrain},

@@ -187,5 +187,7 @@ func (g *Goal) routeKubelet(h *Host, is model.Host, want *model.Host) {
 		want.Via, want.KubeletServer = model.Is(apiRoute(g.Base)), model.Is("https://"+g.Base.Endpoint())
 	case hasRoute(is.Via):
 		want.Via = is.Via
+	case is.Up() && h.Inputs.Local() && h.Inputs.Proxy == component.NoProxy && !h.Node.ControlPlane && len(g.controlPlanes) == 1:
+		want.Via = model.Is(model.Route{Kind: model.FixedServer, Backends: set(g.controlPlanes)}) // see keepLocalRoute
 	}
 }

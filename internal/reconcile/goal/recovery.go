@@ -68,6 +68,9 @@ func Recovering(have *model.Cluster, want model.Cluster) {
 // of departed hosts, which the restored data lists and the file does not, unless they respond.
 func (g *Goal) Lost(newHosts []string, departed []kubeapi.Departed, responds func(model.HostID) bool) func(kubeapi.NodeStatus) bool {
 	return func(n kubeapi.NodeStatus) bool {
+		if h := g.Host(model.HostID(n.Name)); h.Origin == model.FoundPods && h.Node.Address == n.Address {
+			return false // the same machine, which keeps its labels and pod CIDR
+		}
 		reuses := func(name string) bool {
 			return name == n.Name || n.Address != "" && g.Host(model.HostID(name)).Node.Address == n.Address
 		}

@@ -39,6 +39,10 @@ func noteAdoptedHost(h *model.Host, f inspect.Facts) {
 	if h.KubeletServer = model.Is(f.Server); f.Data && f.EtcdFlags != nil { // quorate never bootstraps an adopted unit
 		h.Etcd.Bootstrapped = model.Is(true)
 	}
+	if h.Roles.Node() && len(f.KubeletFiles.Lost)+len(f.KubeletFiles.Custom) > 0 {
+		h.Components[model.Kubelet].Running = model.Is("").Because("its files are gone, and are written again")
+		h.Via = model.Is(model.Route{})
+	}
 	if h.Roles != 0 {
 		return
 	}

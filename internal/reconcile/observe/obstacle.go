@@ -45,6 +45,9 @@ func unfit(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) strin
 	case origin == model.FoundUnits: // such a worker cannot be promoted
 		return noControlPlane(g, id, f)
 	case origin == model.FoundPods:
+		if fix := manualRejoin(g, o, id, f); fix != "" {
+			return whatIsGone(g, id, f) + "; " + fix
+		}
 		firm, _ := onlyWorker(g, o, id, f)
 		return firm
 	case !g.Layout.Origins.Cloned(model.Containerd):
@@ -88,7 +91,7 @@ func additionalPod(at layout.Layout, file string) bool {
 // be repaired.
 func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) (firm, left string) {
 	at := g.Layout.PKI
-	if firm = noControlPlane(g, id, f); firm == "" {
+	if firm = noControlPlane(g, id, f); firm == "" || lostKubeconfig(g, f) { // a node that was reset rejoins with the roles in the file
 		return "", ""
 	}
 	n, there := o.API.Nodes[id]

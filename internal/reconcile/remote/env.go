@@ -30,6 +30,8 @@ type Env struct {
 	// KubeletEmbedded is the client certificate in the kubelet's kubeconfig, and KubeletServing the one that it has requested with
 	// serverTLSBootstrap. Either may be empty.
 	KubeletEmbedded, KubeletServing []byte
+	// KubeletLostFiles means that the kubelet has run on the host, and that files which it needs are gone.
+	KubeletLostFiles bool
 	// KubeVIPToReissue is the path of a user's kubeconfig that kube-vip mounts, if its CA is being replaced.
 	KubeVIPToReissue string
 	// Listed are the observed etcd members, by host.

@@ -117,7 +117,12 @@ func firstStartFiles(ctx context.Context, e remote.Env, v model.Component) ([]ho
 	case model.Etcd:
 		return bootstrapFile(ctx, e, h)
 	case model.Kubelet:
-		return remote.FirstKubeletCertificate(ctx, e, h)
+		lost, err := rejoinFiles(ctx, e, h)
+		if err != nil {
+			return nil, err
+		}
+		cert, err := remote.FirstKubeletCertificate(ctx, e, h)
+		return append(cert, lost...), err
 	}
 	return nil, nil
 }

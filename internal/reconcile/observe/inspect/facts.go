@@ -86,6 +86,7 @@ type Facts struct {
 	EtcdSnapshot     string // the newest snapshot on the host; read only while etcd is not running
 	Overrides        [model.NumComponents]Overrides
 	KubeVIP          KubeVIP
+	KubeletFiles     KubeletFiles
 	Keepalived       bool       // a process of that name runs beside its API server, as a unit or in a pod
 	PodServers       [][]string // the IP:port pairs in each static pod other than the components' own
 	Readyz           bool
@@ -167,7 +168,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 		}
 	}
 	f.Conflist, f.Routes = frames["conflist"], frames["routes"]
-	f.Agent, f.Move = readAgent(frames), readMove(frames, f.EtcdFlags)
+	f.Agent, f.Move, f.KubeletFiles = readAgent(frames), readMove(frames, f.EtcdFlags), readKubeletFiles(frames["kubelet-files"])
 	f.Modes, f.KubeletRoot = modes(frames["modes"]), kubeletRoot(frames["addressed"], at)
 	f.Links, f.Brought = service.Pairs(frames["links"], " "), Lines(frames["brought"])
 	f.readBinaries(frames)

@@ -47,7 +47,7 @@ var commentLines = regexp.MustCompile(`(?m)^\t*# .*\n`)
 func render(at layout.Layout) string {
 	services := component.EtcdDefinition(at) + service.Where(at) + service.ProbeScript(component.Watched(at), askName)
 	text := strings.Replace(probeText, "# @SERVICES@\n", services, 1)
-	text = strings.Replace(text, "# @OVERRIDES@\n", service.OverridesScript+packageText, 1)
+	text = strings.Replace(text, "# @OVERRIDES@\n", service.OverridesScript+packageText+kubeletFilesText, 1)
 	text = strings.Replace(text, "@ROTATION@", component.HAProxyServers(at), 1)
 	text = strings.Replace(text, "@IMAGES@", component.ListImages(at), 1)
 	text = host.OldHost + service.DigestScript + service.DockerSocket + text
@@ -129,6 +129,9 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	}
 	if g.NeedsPackagedRuntime() { // whether this host is a new one may not be known yet
 		vars["OLD_KUBELET"] = []string{"yes"}
+	}
+	if !g.Layout.Origins.Cloned(model.Kubelet) {
+		vars["KUBELET_FILES"] = []string{"yes"}
 	}
 	vars["SYSCTLS"] = slices.Collect(maps.Keys(g.Host(id).System.Sysctls))
 	vars["NEEDS"] = lists.Map(g.NeedsOf(id), func(n goal.Need) string { return n.Command })

@@ -146,8 +146,8 @@ func (s CopyKeys) Do(ctx context.Context, e remote.Env) error {
 		return remote.ErrNoKeys
 	}
 	var carried []host.File
-	if h.Origin.Found() && h.Node.ControlPlane && e.Have.Hosts[s.ID].Components[model.APIServer].Disk.Is("") { // a promoted worker
-		if carried, err = sibling.VolumeFiles(ctx, e, h); err != nil {
+	if h.Origin.Found() && h.Node.ControlPlane && e.Have.Hosts[s.ID].Components[model.APIServer].Disk.Is("") { // promoted, or reset
+		if carried, err = sibling.FilesToJoin(ctx, e, h); err != nil {
 			return err
 		}
 	}
@@ -155,7 +155,7 @@ func (s CopyKeys) Do(ctx context.Context, e remote.Env) error {
 	if h.Node.ControlPlane {
 		files = append(files, e.Shared.IDFile(e.Goal.Layout.Own))
 	}
-	if err := remote.Write(ctx, e, append(files, carried...)); err != nil {
+	if err := remote.Write(ctx, e, append(carried, files...)); err != nil { // only the keys are observed, so they come last
 		return err
 	}
 	sibling.ReportCopied(e, carried)

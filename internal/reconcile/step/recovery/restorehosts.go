@@ -77,6 +77,8 @@ func (s recovered) setUp(c model.Cluster) error {
 	for _, id := range s.Recovery.NewHosts.List() { // their configuration files come with the system settings
 		if h := c.Hosts[id]; h.Up() && h.Roles.Has(model.ControlPlane) && h.System.Or(model.Installed{}).Digest == "" {
 			return fmt.Errorf("the system settings of %s are not applied yet", id)
+		} else if h.Up() && h.Roles.Has(model.ControlPlane) && h.Origin == model.FoundPods && !precond.HoldsKeys(h) { // or with the keys
+			return fmt.Errorf("%s does not have the cluster's keys yet", id)
 		}
 	}
 	if !s.Recovery.NewHosts.Has(s.ID) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
@@ -42,6 +43,9 @@ func unregistered(have, want *model.Host, v model.Component) bool {
 // kubeletReady lets a kubelet that runs its own API server start before any API server responds. It may even start while images are being
 // imported, since it has no pods yet.
 func (s Step) kubeletReady(c model.Cluster, h model.Host) error {
+	if h.Origin == model.FoundPods && h.Keys.Is(model.NoKeys) {
+		return errors.New("it does not have the CA certificate yet")
+	}
 	if s.Want.Components[model.APIServer].Pod && s.Want.Via.Or(model.Route{}).Kind == model.OwnServer && !precond.HasPods(&h) {
 		return precond.ContainerdRuns(h)
 	}
@@ -81,6 +85,8 @@ func (s Step) nodeReady(c model.Cluster, h model.Host) error {
 			return errors.New("the endpoint's name still resolves to a quorate load balancer there")
 		}
 		return s.OutsideReady(&h)
+	case !h.HasLocalLB() && h.Origin == model.FoundPods && s.Want.Components[model.Nginx].Disk.Is(service.AsFound):
+		return nil // an adopted proxy may be a static pod, which the kubelet starts
 	case !h.HasLocalLB():
 		return errors.New("its node-local load balancer is not running yet")
 	case !h.Backends.Or(model.HostSet{}).Any(serving):

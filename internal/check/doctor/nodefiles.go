@@ -1,0 +1,9 @@
+package doctor
+
+func (s *Seen) lostNodeFiles(found say) {
+	for _, id := range s.LoggedIn() {
+		if f, is := s.LostNodeFiles(id); is && s.hosts[id].Text("token") == "" { // with a bootstrap token, the kubelet has yet to join
+			found(id, f.Fix, "%s", f.Problem)
+		}
+	}
+}
