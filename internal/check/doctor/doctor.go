@@ -52,12 +52,14 @@ var checks = []struct {
 }{
 	{"moved", (*Seen).moves, ""},
 	{"clock", (*Seen).clocks, ""},
-	{"disk", (*Seen).disks, ""},
+	{"disk", onHosts((*Seen).fullDisks), ""},
 	{"node-files", (*Seen).lostNodeFiles, ""},
 	{"ca", risks("ca"), "clock"},
 	{"ca", (*Seen).podsWithOldCA, "clock"},
 	{"certificates", risks("certificates"), "node-files clock"},
 	{"runtime", (*Seen).runtimes, "disk"},
+	{"swap", onHosts((*Seen).swap), ""},
+	{"cgroup-driver", onHosts((*Seen).cgroupDriver), "runtime"},
 	{"token", (*Seen).expiredTokens, ""},
 	{"kubelet-certificate", risks("kubelet-certificate"), "node-files clock certificates token"},
 	{"settings", (*Seen).settings, "node-files disk"},
@@ -65,7 +67,7 @@ var checks = []struct {
 	{"etcd", (*Seen).etcd, "moved disk slow-disk"},
 	{"etcd-data", (*Seen).damagedData, ""},
 	{"manifest", (*Seen).secondManifests, ""},
-	{"service", (*Seen).services, "node-files moved manifest etcd-data " +
+	{"service", (*Seen).services, "swap cgroup-driver node-files moved manifest etcd-data " +
 		"clock disk certificates runtime token kubelet-certificate slow-disk etcd settings service"},
 	{"drop-in", (*Seen).dropIns, ""},
 	{"registration", (*Seen).unregisteredNodes, "node-files clock certificates runtime token kubelet-certificate service"},
@@ -84,7 +86,7 @@ var checks = []struct {
 	{"backup", risks("backup"), "node-files disk timer"},
 	{"history", risks("history"), "node-files disk"},
 	{podnetwork.Check, (*Seen).podNetwork, "node-files clock disk certificates runtime settings service address dns-loop pod-network"},
-	{"pod", (*Seen).failingPods, "node-files clock disk certificates runtime settings slow-disk service address network-plugin"},
+	{"pod", (*Seen).failingPods, "cgroup-driver node-files clock disk certificates runtime settings slow-disk service address network-plugin"},
 	{"kube-proxy", (*Seen).kubeProxies, "node-files clock disk certificates runtime settings service pod"},
 	{"api-service", (*Seen).aggregatedAPIs, ""},
 	{"controller", (*Seen).controllers, ""},

@@ -9,12 +9,9 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
-	"quorate.dev/quorate/internal/util/disk"
 )
 
 const (
-	leastFree = 100 << 20 // etcd allocates its WAL 64 MiB at a time
-	leastRun  = 16 << 20  // systemd refuses to reload with less in /run
 	slowSyncs = 3
 
 	wrongClock = "its clock differs from this machine's by"
@@ -36,30 +33,10 @@ func (s *Seen) clocks(found say) {
 	}
 }
 
-func (s *Seen) disks(found say) {
-	for _, id := range s.LoggedIn() {
-		require := func(section string, least int64, fix string) {
-			for _, space := range disk.Parse(s.hosts[id].Text(section)) {
-				if err := space.Require(least); err != nil {
-					found(id, fix, "the disk mounted at %v", err)
-				} else if err := space.RequireInodes(1); err != nil {
-					found(id, "delete small files on it", "the disk mounted at %v", err)
-				}
-			}
-		}
-		require("disks", leastFree, "free up space; start with old logs (journalctl --vacuum-size=200M) and snapshots")
-		require("run", leastRun, "delete what fills it (du -xh /run), or enlarge it with mount -o remount,size=SIZE /run")
-		if dirs := strings.Fields(s.hosts[id].Text("read-only")); len(dirs) > 0 {
-			found(id, "look for disk errors with dmesg, repair the file system, and mount it read-write",
-				"root cannot write to %s", strings.Join(dirs, ", "))
-		}
-	}
-}
-
 func (s *Seen) runtimes(found say) {
 	for _, id := range s.LoggedIn() {
-		if unit := s.Goal.LayoutOn(id).Unit(model.Containerd); s.hosts[id].Text("runtime") == "28" {
-			found(id, "if this persists, run `systemctl restart "+unit+"`", "%s accepted a connection but did not respond within 2 s", unit)
+		if unit, hung := s.Goal.LayoutOn(id).Unit(model.Containerd), s.hungRuntime(id); hung != nil {
+			found(id, hung[0].fix, "%s", hung[0].problem)
 		} else if blocked := strings.Fields(s.hosts[id].Text("blocked")); len(blocked) > 0 {
 			found(id, "remove the firewall or NAT rule that matches this port; kubectl exec, attach and port-forward need the streaming port",
 				"%s listens on %s, but connections from the node itself fail", unit, strings.Join(blocked, ", "))

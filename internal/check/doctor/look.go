@@ -71,7 +71,7 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 	for _, id := range ob.LoggedIn() {
 		ask("disks and logs of "+string(id), func() error {
 			at := ob.Goal.LayoutOn(id)
-			script := host.Script{What: "collect diagnostics", Text: at.Script(service.LogsScript + lookText)}
+			script := host.Script{What: "collect diagnostics", Text: at.Script(service.LogsScript + faultsText + lookText)}
 			for _, v := range s.down(id) {
 				script.Args = append(script.Args, at.Unit(v))
 			}

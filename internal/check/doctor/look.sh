@@ -1,9 +1,4 @@
-# Read-only. Prints this host's diagnostics for doctor. Arguments: the units that should be running but are not.
-export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-frame "disks"; timeout 3 df --output=target $AT_KUBERNETES $AT_ETCD_DATA $AT_KUBELET $AT_KUBELET_DATA $AT_CONTAINERD_ROOT $AT_POD_LOGS 2>/dev/null | sed 1d | sort -u |
-	timeout 3 xargs -r -d '\n' stat -f -c '%n %S %a %b %d %c'
-frame "run"; stat -f -c '%n %S %a %b %d %c' /run
-frame "read-only"; timeout 3 find -H $AT_ETCD_DATA $AT_KUBELET $AT_KUBELET_DATA/pods $AT_CONTAINERD_ROOT $AT_POD_LOGS -maxdepth 0 ! -writable 2>/dev/null
+# Read-only. Follows faults.sh, and prints the other diagnostics for doctor. Arguments: the units that should be running but are not.
 frame "blocked"
 for a in $(timeout 3 ss -Hltnp 2>/dev/null | awk '/\("containerd",/ && $4 ~ /^(127\.0\.0\.1|\[::1\]):/ { print $4 }'); do
 	case $(curl -qgs --noproxy '*' -m 2 -o /dev/null -w '%{time_connect}' "http://$a/"; echo " $?") in
@@ -18,8 +13,6 @@ frame "masquerade"
 	table* | "Error: No such file"*) echo "$family $table" ;;
 	esac
 done
-# A responsive runtime closes the connection at once, because it speaks only gRPC. curl exits with 28 on a timeout.
-frame "runtime"; curl -qs --noproxy '*' -m 2 -o /dev/null --unix-socket $AT_CONTAINERD_SOCKET http://runtime/; echo $?
 frame "slow"; [ ! -d $AT_ETCD_DATA/member ] || logs $UNIT_ETCD 10 1000 cat | grep -c 'slow fdatasync'
 frame "token"; sed -n 's/^ *token: *"\{0,1\}\([a-z0-9]\{6\}\)\..*/\1/p' $AT_KUBELET_BOOTSTRAP 2>/dev/null
 frame "api-clients"; timeout 3 ss -Htn state established "sport = :$PORT_API_SERVER" 2>/dev/null |

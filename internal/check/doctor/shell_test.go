@@ -9,5 +9,5 @@ import (
 )
 
 func TestShellcheck(t *testing.T) {
-	shelltest.Check(t, layout.Systemd().Script(service.LogsScript+lookText))
+	shelltest.Check(t, layout.Systemd().Script(service.LogsScript+faultsText+lookText))
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/check/doctor"
 	"quorate.dev/quorate/internal/check/podnetwork"
 	"quorate.dev/quorate/internal/check/upgrade"
 	"quorate.dev/quorate/internal/config/release"
@@ -49,6 +50,7 @@ type Change struct {
 
 	op       Operation
 	plan     plan.Plan
+	faults   *doctor.Seen
 	to       artifact.Versions // those of the cluster file
 	before   release.Since     // the minor version before which the upgrade stops, or 0
 	watchDNS bool              // a host has a resolv.conf that may crash CoreDNS
@@ -67,7 +69,7 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 		report = o.CheckUpgrade(ctx, ob, c.to)
 		c.before = report.FirstBlocked(o.overrides(), engine.Resumes(ob))
 	}
-	targets, first, err := o.Engine.Targets(ctx, ob, c.before)
+	targets, first, err := c.targets(ctx, ob)
 	if err != nil {
 		return nil, err
 	}
@@ -93,16 +95,19 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 func (o Operation) Check(ctx context.Context, ob *observe.Observation, p plan.Plan, to artifact.Versions) *Change {
 	p.Blocked = append(p.Blocked, overridden(ob, p)...)
 	o.holdUpgrade(ctx, ob, &p, to)
-	c := &Change{Seen: ob, op: o, plan: p, to: to}
+	c := &Change{Seen: ob, op: o, plan: p, to: to, faults: doctor.Examine(ctx, ob, o.Hosts, p)}
 	c.checkNodes(ctx)
 	return c
 }
 
-// checkNodes checks the plan's drains and its new hosts.
+// checkNodes checks the plan's steps against doctor's findings, its drains and its new hosts.
 func (c *Change) checkNodes(ctx context.Context) {
 	o, p := c.op, &c.plan
+	p.Blocked = append(p.Blocked, c.faults.Refusals(*p, o.IgnoreHostChecks)...)
+	p.Notes = append(p.Notes, c.faults.Unchecked()...)
 	if len(p.Blocked) == 0 && len(p.Stages) > 0 {
 		upgrade.PlannedDrains(ctx, c.Seen, p, o.sources(c.Seen), o.Engine.ForceDrain)
+		c.faults.AssessEvictions(ctx, p, func() (doctor.API, error) { return o.Engine.API(ctx, c.Seen) })
 	}
 	r, warnings := o.Preflight(c.Seen).Before(ctx, p, o.IgnoreHostChecks, o.MeasureDisks)
 	c.Warnings, c.watchDNS = warnings, slices.ContainsFunc(r.Findings, func(f finding.Finding) bool { return f.Check == "resolv" })

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/check/doctor"
 	"quorate.dev/quorate/internal/check/preflight"
 	"quorate.dev/quorate/internal/check/upgrade"
 	"quorate.dev/quorate/internal/client/etcd"
@@ -15,6 +16,28 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
+
+// targets plans the upgrade path. If doctor knows that a step on a worker would fail, it plans again without that worker, because a
+// problem on a worker must not block the other hosts.
+func (c *Change) targets(ctx context.Context, ob *observe.Observation) ([]engine.Target, *observe.Observation, error) {
+	targets, first, err := c.op.Engine.Targets(ctx, ob, c.before)
+	if err != nil {
+		return nil, nil, err
+	}
+	p := engine.CombinedPlan(targets)
+	c.faults = doctor.Examine(ctx, first, c.op.Hosts, p)
+	workers := map[model.HostID]string{}
+	for _, r := range c.faults.Refusals(p, c.op.IgnoreHostChecks) {
+		if id := r.Step.Host; !p.Have.IsCritical(id) && workers[id] == "" {
+			workers[id] = r.Err.Error()
+		}
+	}
+	if len(workers) == 0 {
+		return targets, first, nil
+	}
+	c.op.Engine.LeaveOut(ob, workers)
+	return c.op.Engine.Targets(ctx, ob, c.before)
+}
 
 // Preflight prepares the preflight checks for the observed hosts.
 func (o Operation) Preflight(ob *observe.Observation) preflight.Cluster {

@@ -79,6 +79,12 @@ func (e *Engine) OnSlowHosts(say func(hosts []model.HostID, most time.Duration))
 	e.observer.Waits = say
 }
 
+// LeaveOut defers all steps on some workers, in ob and in every later observation.
+func (e *Engine) LeaveOut(ob *observe.Observation, reasons map[model.HostID]string) {
+	e.observer.LeftOut = reasons
+	ob.LeaveOut(reasons)
+}
+
 // RunID returns the ID of this run in events.
 func (e *Engine) RunID() string { return e.run }
 

@@ -43,6 +43,13 @@ func (o *Observation) Assemble(now time.Time) {
 	goal.Recovering(&o.Have, o.Goal.Want)
 }
 
+// LeaveOut defers all steps on some hosts, each for the given reason.
+func (o *Observation) LeaveOut(reasons map[model.HostID]string) {
+	for id, why := range reasons {
+		o.Have.Edit(id, func(h *model.Host) { h.LeftOut = why })
+	}
+}
+
 // Clone returns a copy that other goroutines can read while Have is edited in the original.
 func (o *Observation) Clone() *Observation {
 	other := *o

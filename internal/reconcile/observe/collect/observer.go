@@ -36,6 +36,8 @@ type Observer struct {
 	Waits func(hosts []model.HostID, most time.Duration)
 	// KeepKeys sets the field of that name in the desired model.Cluster.
 	KeepKeys bool
+	// LeftOut has the reason for each worker that a check has excluded from this run. It must not change while steps run.
+	LeftOut map[model.HostID]string
 
 	mu    sync.Mutex
 	facts map[model.HostID]inspect.Facts
@@ -135,6 +137,7 @@ func (o *Observer) observeOnce(ctx context.Context, ids []model.HostID, wait wai
 		}
 	}
 	out.Assemble(time.Now())
+	out.LeaveOut(o.LeftOut)
 	return out, ctx.Err()
 }
 

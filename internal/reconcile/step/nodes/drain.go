@@ -16,6 +16,9 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
+// dnsGrace is the part of a drain's timeout that is reserved for the last DNS pod to terminate.
+const dnsGrace = 30 * time.Second
+
 // Drain cordons a node and evicts its pods, respecting their disruption budgets.
 type Drain struct {
 	precond.Host
@@ -96,11 +99,15 @@ func (s Drain) Do(ctx context.Context, e remote.Env) error {
 	if err != nil {
 		return err
 	}
+	evict := c.EvictSparingDNS
+	if status.Silent || time.Until(e.Drain.Until) < dnsGrace {
+		evict = c.Evict
+	}
 	var stay []string
 	for _, p := range pods {
 		why := "it is terminating"
 		if !p.Ending {
-			if why, err = c.Evict(ctx, p); err != nil {
+			if why, err = evict(ctx, p); err != nil {
 				return err
 			}
 		}

@@ -1,0 +1,138 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// hostFaults are the checks that can refuse a step, by name. Those that need only the observation, such as the clock, are preconditions of
+// the steps, and those that concern new pods are in AssessEvictions.
+var hostFaults = map[string]func(*Seen, model.HostID) []fault{
+	"disk": (*Seen).fullDisks, "runtime": (*Seen).hungRuntime, "swap": (*Seen).swap, "cgroup-driver": (*Seen).cgroupDriver,
+}
+
+// planned is a step, with the state of its host.
+type planned struct {
+	plan.About
+	before, during, after model.Host
+}
+
+// stepsOn returns the steps of a plan on one host.
+func stepsOn(p plan.Plan, id model.HostID) (steps []planned) {
+	before := p.Have
+	for _, st := range p.Stages {
+		for _, s := range lists.Where(st.Steps, func(s plan.Step) bool { return s.About().Host == id }) {
+			during, after := before.Only(id), before.Only(id)
+			s.Interim(&during)
+			s.Effect(&after)
+			steps = append(steps, planned{s.About(), before.Hosts[id], during.Hosts[id], after.Hosts[id]})
+		}
+		before = st.After
+	}
+	return steps
+}
+
+// starts reports whether the step starts or restarts a component.
+func (p planned) starts(v model.Component) bool { return p.after.Runs(v) && !p.during.Runs(v) }
+
+func (p planned) restarts(v model.Component) bool { return p.starts(v) && p.before.Runs(v) }
+
+// anyPod reports whether so holds for a component that is a static pod.
+func (p planned) anyPod(so func(model.Component) bool) bool {
+	for v := range model.NumComponents {
+		if p.after.Components[v].Pod && so(v) {
+			return true
+		}
+	}
+	return false
+}
+
+// writes returns the directories in which the step needs space. Starting a stopped component other than etcd is always worth a try: the
+// kubelet, for one, frees space.
+func (p planned) writes(at layout.Layout) (dirs []string) {
+	switch {
+	case p.Kind == "binaries", p.Kind == "spares":
+		return []string{at.Own.State}
+	case p.Kind == "images" && p.before.Images.Known(): // a stopped runtime may well have them all
+		return []string{at.Own.State, at.Containerd.Root}
+	case p.starts(model.Etcd):
+		dirs = append(dirs, at.Etcd.Data)
+	}
+	if p.anyPod(p.restarts) || p.restarts(model.Containerd) {
+		dirs = append(dirs, at.Containerd.Root, at.Kubelet.PodLogs)
+	}
+	for v := range model.NumComponents {
+		if p.restarts(v) {
+			dirs = append(dirs, at.Kubernetes, at.Own.Run)
+		}
+		if p.restarts(v) && p.before.Origin.Found() { // its files are backed up first
+			dirs = append(dirs, at.Own.State)
+		}
+	}
+	return dirs
+}
+
+// Examine looks for faults on the hosts that a plan changes and, if it drains a node, on those that may get its pods. It skips new hosts,
+// which have the preflight checks, and hosts that are being removed, because that may be the repair.
+func Examine(ctx context.Context, ob *observe.Observation, hosts map[model.HostID]host.Host, p plan.Plan) *Seen {
+	changed, drains := map[model.HostID]bool{}, false
+	for _, st := range p.Stages {
+		for _, about := range lists.Map(st.Steps, plan.Step.About) {
+			changed[about.Host], drains = true, drains || about.Kind == "drain"
+		}
+	}
+	ids := lists.Where(ob.LoggedIn(), func(id model.HostID) bool {
+		return (changed[id] || drains) && hosts[id] != nil && (ob.Facts[id].Marker != "" || ob.Have.Hosts[id].Origin.Found())
+	})
+	replies, errs := make([]host.Reply, len(ids)), make([]error, len(ids))
+	host.Each(ids, func(i int, id model.HostID) {
+		script := host.Script{What: "check disks and the runtime", Text: ob.Goal.LayoutOn(id).Script(faultsText + "frame_end\n")}
+		replies[i], errs[i] = host.Inspect(ctx, hosts[id], script)
+	})
+	s := &Seen{Observation: ob, hosts: map[model.HostID]host.Reply{}}
+	for i, id := range ids {
+		if errs[i] != nil {
+			s.unknown = append(s.unknown, "the disks and the runtime of "+string(id)+" could not be checked: "+host.Reason(errs[i], string(id)))
+		} else {
+			s.hosts[id] = replies[i]
+		}
+	}
+	return s
+}
+
+// Unchecked returns what Examine could not check.
+func (s *Seen) Unchecked() []string { return s.unknown }
+
+// lasting returns the faults of a host that a plan does not repair, except for those of the ignored checks.
+func (s *Seen) lasting(p plan.Plan, id model.HostID, ignored []string) (faults []fault) {
+	if _, examined := s.hosts[id]; !examined || slices.Contains(ignored, "all") {
+		return nil
+	}
+	for _, name := range lists.Without(slices.Sorted(maps.Keys(hostFaults)), ignored) {
+		faults = append(faults, hostFaults[name](s, id)...)
+	}
+	return slices.DeleteFunc(faults, func(f fault) bool {
+		return f.inRuntime && slices.ContainsFunc(stepsOn(p, id), func(step planned) bool { return step.starts(model.Containerd) })
+	})
+}
+
+// Refusals returns, for each fault, the first step of a plan that it would cause to fail.
+func (s *Seen) Refusals(p plan.Plan, ignored []string) (refused []plan.Refused) {
+	for _, id := range s.LoggedIn() {
+		for _, f := range s.lasting(p, id, ignored) {
+			if step, fails := lists.Find(stepsOn(p, id), f.fails); fails {
+				refused = append(refused, plan.Refused{Step: step.About, Err: plan.OperatorError{Err: errors.New(f.problem + "; " + f.fix)}})
+			}
+		}
+	}
+	return refused
+}
