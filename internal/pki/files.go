@@ -85,7 +85,7 @@ func parseShared(files map[string][]byte, at layout.PKI, missing []string) (Shar
 	at.Unencrypted = at.Unencrypted || at.EncryptionOptional && files[at.Encryption] == nil
 	for _, p := range SharedPaths(at) {
 		if len(files[p]) == 0 && !slices.Contains(missing, p) {
-			return Shared{}, fmt.Errorf("read shared keys: %s: %w: copy it from another control plane node", p, fs.ErrNotExist)
+			return Shared{}, fmt.Errorf("read shared keys: %s: %w: restore it from a copy or a backup", p, fs.ErrNotExist)
 		}
 	}
 	signer := func(at layout.Pair) Signer {

@@ -25,7 +25,7 @@ func (e MissingKeyError) Error() string { return "the CA key " + e.Path + " is m
 func ParseKeyless(files map[string][]byte, at layout.PKI) (Shared, error) {
 	s, err := parseKeyless(files, at)
 	if err == nil && s.EtcdCA.Missing != "" { // one CA signs everything, and apply needs its key to query etcd
-		return Shared{}, fmt.Errorf("read shared keys: %s: %w: copy it from another control plane node", s.EtcdCA.Missing, fs.ErrNotExist)
+		return Shared{}, fmt.Errorf("read shared keys: %s: %w: restore it from a copy or a backup", s.EtcdCA.Missing, fs.ErrNotExist)
 	}
 	return s, err
 }

@@ -58,16 +58,21 @@ var checks = []struct {
 	{"ca", (*Seen).podsWithOldCA, "clock"},
 	{"certificates", risks("certificates"), "node-files clock"},
 	{"runtime", (*Seen).runtimes, "disk"},
+	{"runtime", (*Seen).withoutCRI, "disk"},
 	{"swap", onHosts((*Seen).swap), ""},
 	{"cgroup-driver", onHosts((*Seen).cgroupDriver), "runtime"},
 	{"token", (*Seen).expiredTokens, ""},
 	{"kubelet-certificate", risks("kubelet-certificate"), "node-files clock certificates token"},
+	{"files", (*Seen).lostFiles, "node-files token"},
+	{"files", (*Seen).lostManifests, "node-files moved"},
+	{"files", (*Seen).kubeletFlags, "node-files"},
+	{"version", (*Seen).kubeletVersions, ""},
 	{"settings", (*Seen).settings, "node-files disk"},
 	{"slow-disk", (*Seen).slowDisks, "disk"},
 	{"etcd", (*Seen).etcd, "moved disk slow-disk"},
 	{"etcd-data", (*Seen).damagedData, ""},
 	{"manifest", (*Seen).secondManifests, ""},
-	{"service", (*Seen).services, "swap cgroup-driver node-files moved manifest etcd-data " +
+	{"service", (*Seen).services, "swap cgroup-driver node-files files moved manifest etcd-data " +
 		"clock disk certificates runtime token kubelet-certificate slow-disk etcd settings service"},
 	{"drop-in", (*Seen).dropIns, ""},
 	{"registration", (*Seen).unregisteredNodes, "node-files clock certificates runtime token kubelet-certificate service"},
@@ -92,6 +97,8 @@ var checks = []struct {
 	{"controller", (*Seen).controllers, ""},
 	{"pod-creation", (*Seen).rejectedPods, ""},
 	{"taints", (*Seen).taints, ""},
+	{"version", (*Seen).replacedBinaries, ""},
+	{"files", (*Seen).alteredFiles, "node-files runtime files version"},
 }
 
 // Judge runs the checks and returns the diagnosis. problems and unknown come from the cluster's status.

@@ -32,6 +32,7 @@ type Seen struct {
 	now        time.Time
 	unknown    []string
 	hosts      map[model.HostID]host.Reply
+	processes  map[model.HostID]*processes
 	located    map[model.HostID]string // where unresponsive hosts were found
 	kubeconfig *clientapi.Config       // this machine's, or nil
 
@@ -82,6 +83,7 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 			return err
 		})
 	}
+	s.queryProcesses(ctx, hosts, ask)
 	if api != nil {
 		s.queryAPI(ctx, hosts, api, ask)
 	}

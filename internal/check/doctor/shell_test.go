@@ -10,4 +10,5 @@ import (
 
 func TestShellcheck(t *testing.T) {
 	shelltest.Check(t, layout.Systemd().Script(service.LogsScript+faultsText+lookText))
+	shelltest.Check(t, layout.Systemd().Script(processesText))
 }

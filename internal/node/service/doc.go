@@ -8,7 +8,8 @@
 // process therefore shows which configuration it loaded, and a restart is due when that digest differs from the desired
 // one. nginx reloads instead, and serves its digest on its health port. The digest identifies the binary by version, so
 // another build of the same version is not a change. Files that are read only on first start, such as etcd's initial
-// member list, are excluded.
+// member list, are excluded. The digest is wrong if a file was replaced before the process started
+// ([Service.StartedWithAltered]).
 //
 // A process without a digest is compared by its command line, and by the ctime of its files against its start time
 // ([Service.HasRead]). If that is inconclusive, it is not restarted.

@@ -146,7 +146,12 @@ func ProbeVars(wanted []*Service) map[string][]string {
 	return vars
 }
 
-func (Systemd) probe(Service, map[string][]string) {}
+func (Systemd) probe(s Service, vars map[string][]string) {
+	vars["ONCE"] = append(vars["ONCE"], s.Path())
+	for _, f := range s.Files {
+		vars["ONCE"] = append(vars["ONCE"], s.loadedFrom(f.Path))
+	}
+}
 
 func (StaticPods) probe(s Service, vars map[string][]string) {
 	vars["PODS"] = append(vars["PODS"], s.Name)

@@ -55,7 +55,7 @@ func TestCAExpiry(t *testing.T) {
 	}{
 		{pki.KubernetesCA, 181, ""},
 		{pki.KubernetesCA, 170, "note: the kubernetes CA (/etc/kubernetes/pki/ca.crt) expires on 2027-05-10 (in 170 days); " +
-			"run quorate rotate ca --extend"},
+			"run `quorate rotate ca --extend`"},
 		{pki.EtcdCA, 5, "AT RISK: the etcd CA (/etc/kubernetes/pki/etcd/ca.crt) expires on 2026-11-26 (in 5 days)"},
 		{pki.FrontProxyCA, -1, "DOWN: the front-proxy CA (/etc/kubernetes/pki/front-proxy-ca.crt) expired on 2026-11-20"},
 	} {
@@ -89,7 +89,7 @@ func TestOtherExpiry(t *testing.T) {
 		{kubelet(365, 40), ""},
 		{kubelet(2, 1), ""},
 		{kubelet(365, 20), "AT RISK: w1: the kubelet's client certificate expires on 2026-12-11 (in 20 days); the kubelet should have"},
-		{kubelet(365, -3), "DOWN: w1: the kubelet's client certificate expired on 2026-11-18; run quorate apply"},
+		{kubelet(365, -3), "DOWN: w1: the kubelet's client certificate expired on 2026-11-18; run `quorate apply`"},
 		{func(f *inspect.Facts) { f.KubeletServing = leaf(shared, 365, 9) }, "AT RISK: w1: the kubelet's serving certificate expires"},
 		{func(f *inspect.Facts) { f.KubeVIP.Client = leaf(shared, 365, 9) }, "AT RISK: w1: the client certificate that kube-vip uses expires"},
 		{func(f *inspect.Facts) { f.KubeletEmbedded = leaf(shared, 365, 80) }, "note: w1: the client certificate in /etc/kubernetes/kubelet"},

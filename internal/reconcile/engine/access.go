@@ -24,7 +24,7 @@ func (e *Engine) API(ctx context.Context, ob *observe.Observation) (*kubeapi.Cli
 
 // AnyAPI is like API, but returns nil if no API server can be queried.
 func (e *Engine) AnyAPI(ctx context.Context, ob *observe.Observation) *kubeapi.Client {
-	if ob.Shared == nil {
+	if ob.ForQueries() == nil {
 		return nil
 	}
 	c, _ := e.API(ctx, ob) // quorate status reports the cause

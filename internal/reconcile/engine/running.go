@@ -189,7 +189,7 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) remote.Env {
 			slices.SortStableFunc(ids, func(a, b model.HostID) int { return last(a) - last(b) })
 			for _, at := range ids {
 				if h := ob.Have.Hosts[at]; h.Up() && h.Ready.Is(true) {
-					return e.observer.API(ctx, e.observer.Hosts[at], ob.Shared)
+					return e.observer.API(ctx, e.observer.Hosts[at], ob.ForQueries())
 				}
 			}
 			return nil, errors.New(ob.Have.NoAPI())
@@ -197,7 +197,7 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) remote.Env {
 		Etcd: func(ctx context.Context) (*etcd.Client, error) {
 			for _, at := range ob.Have.Critical() {
 				if h := ob.Have.Hosts[at]; at != id && !ob.Overdue(at) && h.Etcd.Healthy.Is(true) && h.Etcd.Member.Is(model.Voter) {
-					return e.observer.Etcd(ctx, e.observer.Hosts[at], ob.Shared)
+					return e.observer.Etcd(ctx, e.observer.Hosts[at], ob.ForQueries())
 				}
 			}
 			return nil, errors.New("no other etcd member that has quorum responds")
@@ -207,7 +207,7 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) remote.Env {
 			if !ok {
 				return nil, fmt.Errorf("%s is not connected", at)
 			}
-			return e.observer.Etcd(ctx, h, ob.Shared)
+			return e.observer.Etcd(ctx, h, ob.ForQueries())
 		},
 		Say: func(format string, args ...any) {
 			e.tell(Event{Kind: Note, Text: fmt.Sprintf(format, args...)})

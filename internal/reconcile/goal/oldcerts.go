@@ -1,8 +1,11 @@
 package goal
 
 import (
+	"time"
+
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki"
 )
 
 // StartupCertFlags returns the flags whose certificates the host's API server reads only at startup.
@@ -23,4 +26,11 @@ func (h *Host) StartupCertFlags() (flags []string) {
 // there, which upgrades keep. Once it has expired, the kubelet cannot start, even if it has rotated its certificate.
 func (h *Host) RenewsKubeletConf() bool {
 	return h.Node.ControlPlane && h.Inputs.Layout.Origins.AdoptedKubeadm() && !release.Recent.In(h.Inputs.Spec.Kubernetes.Version)
+}
+
+// DropsEmbeddedCert reports whether a certificate in an adopted kubelet.conf has expired, and gives way to the one that the kubelet
+// rotates.
+func (h *Host) DropsEmbeddedCert(embedded []byte, now time.Time) bool {
+	c, err := pki.First(embedded)
+	return err == nil && now.After(c.NotAfter) && h.Origin == model.FoundPods && !h.RenewsKubeletConf()
 }

@@ -27,6 +27,8 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	keys := ReadKeys(g, o.Facts, o.Former)
 	if o.Shared, c.Conflict = keys.Shared, keys.conflict; keys.conflict != "" {
 		o.Shared = nil // issue nothing from either set of keys
+	} else {
+		o.remains = keys.remains
 	}
 	c.Conflict, c.Leader = cmp.Or(c.Conflict, o.Etcd.Conflict, o.API.Conflict), o.Etcd.Leader()
 	c.NoLearners, c.NoFirstLearner = o.learnerLimits()
@@ -96,7 +98,7 @@ func assembleHost(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, 
 	if f.ImagesErr != "" && len(want.Images) > 0 {
 		h.Images = model.Unknown[model.Set[string]](f.ImagesErr)
 	}
-	h.Keys, h.LacksEtcdCAKey = model.Is(keys.state(want.Node, id, f)), want.Node.ControlPlane && keys.borrowsEtcdCAKey(id)
+	h.Keys, h.LacksEtcdCAKey = keys.explained(want, id, f), want.Node.ControlPlane && keys.borrowsEtcdCAKey(id)
 	h.Certs = certs(want, keys, f, now)
 	h.Etcd.Data, h.Etcd.Bootstrapped = model.Is(f.Data), model.Is(f.Bootstrapped) // data alone may be an interrupted bootstrap
 	if f.Log && o.Etcd.member(id, f).Is(model.NoMember) {                         // a new member would start from the log of the removed one
@@ -192,6 +194,11 @@ func componentState(want *service.Service, v model.Component, f inspect.Facts) m
 		}
 	case u.Up:
 		out.Running = model.Is(cmp.Or(u.Read, model.Unstamped))
+		if want != nil && !out.Disk.Is(want.Disk()) {
+			if file := want.StartedWithAltered(u, f.Sums); file != "" {
+				out.Disk, out.Running = out.Disk.Because("it was started with a different "+file), model.Is(model.Older)
+			}
+		}
 	}
 	return out
 }
@@ -252,6 +259,9 @@ func certs(want *goal.Host, keys Keyring, f inspect.Facts, now time.Time) model.
 		return model.NotInstalled()
 	}
 	var wrong []string
+	if _, holds := keys.held[model.HostID(want.Node.Name)]; holds && want.Node.ControlPlane {
+		wrong = keys.lostPublic(f)
+	}
 	if why := kubeletConfProblem(want, keys, f, now); why != "" {
 		wrong = append(wrong, "kubelet.conf: "+why)
 	}

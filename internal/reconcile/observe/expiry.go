@@ -18,7 +18,7 @@ const (
 	// How long before it expires a CA, or another certificate, is reported.
 	caNotice, leafNotice = 180 * day, 90 * day
 
-	extendCA = "run quorate rotate ca --extend, which keeps its key (docs/certificates.md#extend-a-ca)"
+	extendCA = "run `quorate rotate ca --extend`, which keeps its key (docs/certificates.md#extend-a-ca)"
 )
 
 // Expiry is when one certificate on one host expires.
@@ -86,7 +86,7 @@ func (h *hostExpiries) cas() {
 		if end, err := pki.CAExpiry(h.facts.Files[at]); err == nil {
 			fix := extendCA
 			if latest, err := pki.CAExpiry(h.ca(ca)); err == nil && latest.After(end) && h.Have.LacksCAs(h.Have.At(h.id)) {
-				fix = "run quorate apply: a control plane node has a newer certificate"
+				fix = "run `quorate apply`: a control plane node has a newer certificate"
 			}
 			add(ca.Name(), at, fmt.Sprintf("the %s CA (%s)", ca, at), fix, end)
 		}
@@ -97,7 +97,7 @@ func (h *hostExpiries) cas() {
 		if end := pki.CopyExpiry(h.facts.Trusted[at], ca); !end.IsZero() && end.Before(current) {
 			fix := "replace its certificate-authority-data with the output of base64 -w0 " + file + ", and restart whatever uses it"
 			if h.Have.LacksCAs(h.Have.At(h.id)) {
-				fix = "run quorate apply"
+				fix = "run `quorate apply`"
 			}
 			add("ca in "+path.Base(at), at, "the outdated copy of the CA in "+at, fix, end)
 		}
@@ -130,7 +130,7 @@ func (h *hostExpiries) managed() {
 		if err != nil {
 			continue
 		}
-		e := Expiry{Kind: ManagedExpiry, Name: want.Name, Path: want.Path, What: "the certificate " + want.Name, Fix: "run quorate apply"}
+		e := Expiry{Kind: ManagedExpiry, Name: want.Name, Path: want.Path, What: "the certificate " + want.Name, Fix: "run `quorate apply`"}
 		switch is, err := pki.Inspect(text, h.ca(want.Issuer)); {
 		case err != nil:
 		case want.OnlyEnd && !is.IssuedByUs:
@@ -151,7 +151,7 @@ func (h *hostExpiries) kubelet() {
 		e := Expiry{Kind: KubeletExpiry, Name: "kubelet-client", Path: at.ClientPEM, What: "the kubelet's client certificate",
 			Fix: "the kubelet should have rotated it by now: " + approve + "enable rotateCertificates"}
 		if h.now.After(c.NotAfter) {
-			e.Fix = "run quorate apply: the kubelet cannot request a new one without it"
+			e.Fix = "run `quorate apply`: the kubelet cannot request a new one without it"
 		}
 		h.leaf(e, c, 0)
 	}
@@ -164,17 +164,21 @@ func (h *hostExpiries) kubelet() {
 func (h *hostExpiries) manual() {
 	at := h.Goal.Layout
 	if c, err := pki.First(h.facts.KubeletEmbedded); err == nil {
-		h.leaf(Expiry{Kind: ManualExpiry, Name: path.Base(at.Kubelet.Kubeconfig), Path: at.Kubelet.Kubeconfig,
+		e := Expiry{Kind: ManualExpiry, Name: path.Base(at.Kubelet.Kubeconfig), Path: at.Kubelet.Kubeconfig,
 			What: "the client certificate in " + at.Kubelet.Kubeconfig,
 			Fix: "in that file, replace client-certificate-data and client-key-data with client-certificate and client-key, both set to " +
-				at.Kubelet.ClientPEM + " (which exists if rotateCertificates is on), and restart the kubelet"}, c, h.lifetime())
+				at.Kubelet.ClientPEM + " (which exists if rotateCertificates is on), and restart the kubelet"}
+		if h.Goal.Host(h.id).DropsEmbeddedCert(h.facts.KubeletEmbedded, h.now) {
+			e.Fix = "run `quorate apply`, which points that file to " + at.Kubelet.ClientPEM
+		}
+		h.leaf(e, c, h.lifetime())
 	}
 	if c, err := pki.First(h.facts.KubeVIP.Client); err == nil {
 		e := Expiry{Kind: ManualExpiry, Name: "kube-vip", Path: at.Kubelet.Manifests, What: "the client certificate that kube-vip uses",
 			Fix: "renew the kubeconfig that its manifest mounts (quorate apply for admin.conf, kubeadm certs renew for super-admin.conf), " +
 				"then restart kube-vip, one node at a time"}
 		if h.Have.Hosts[h.id].KubeVIP.Stale {
-			e.Fix = "run quorate apply, which restarts kube-vip with its host's current kubeconfig"
+			e.Fix = "run `quorate apply`, which restarts kube-vip with its host's current kubeconfig"
 		}
 		h.leaf(e, c, h.lifetime())
 	}

@@ -14,7 +14,7 @@ import (
 // Joined reports whether a host's kubelet has a client certificate that the API servers accept.
 func (o *Observation) Joined(id model.HostID) bool {
 	f := o.Facts[id]
-	return f.Kubelet && o.refused(f, o.Goal.Host(id)) == ""
+	return f.Kubelet && !f.KubeletKeyLost && o.refused(f, o.Goal.Host(id)) == ""
 }
 
 // refused returns why the API servers reject a kubelet's client certificate, or "" if they accept it or that is unknown.

@@ -66,8 +66,8 @@ func TestWithoutTheCAKey(t *testing.T) {
 	if len(k.Shared.MissingKeys()) > 0 || k.state(g.Hosts["cp1"].Node, "cp1", k.facts["cp1"]) != model.PartialKeys {
 		t.Error("a key that one node has is not copied to the other")
 	}
-	k = ReadKeys(g, map[model.HostID]inspect.Facts{"cp1": node(at.SAPub)}, nil)
-	if k.Shared != nil || k.Err == nil || !strings.Contains(k.Err.Error(), at.SAPub) {
-		t.Errorf("without %s: %v", at.SAPub, k.Err)
+	k = ReadKeys(g, map[model.HostID]inspect.Facts{"cp1": node(at.SAKey)}, nil)
+	if k.Shared != nil || k.Err == nil || !strings.Contains(k.Err.Error(), at.SAKey) {
+		t.Errorf("without %s: %v", at.SAKey, k.Err)
 	}
 }

@@ -26,7 +26,8 @@ type Keyring struct {
 	facts    map[model.HostID]inspect.Facts
 	at       layout.PKI
 	conflict string
-	Err      error // why the first control plane node with an unusable set cannot be used
+	remains  *pki.Shared // see salvage
+	Err      error       // why the first control plane node with an unusable set cannot be used
 }
 
 // ReadKeys takes the cluster's keys only from current or former control plane nodes. Any other host could present the keys of a cluster
@@ -69,6 +70,9 @@ func ReadKeys(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model
 	}
 	if len(k.held) == 0 {
 		k.withoutCAKeys(g, keyless)
+	}
+	if len(k.held) == 0 && g.Backup == nil {
+		k.salvage(g)
 	}
 	if k.Shared, k.conflict = newest(k.held); len(k.held) == 0 && g.Backup != nil {
 		k.Shared = &g.Backup.Keys
@@ -145,7 +149,8 @@ func (k Keyring) state(n topology.Node, id model.HostID, f inspect.Facts) model.
 		return model.PublicKeys
 	}
 	for _, p := range public {
-		switch got, there := f.Files[p.Path]; {
+		got := f.Files[p.Path]
+		switch there := pki.IsPEM(got); {
 		case there && !bytes.Equal(bytes.TrimSpace(got), bytes.TrimSpace(p.Content)) && !k.Shared.Recognizes(got):
 			return model.OtherKeys
 		case there:

@@ -30,6 +30,8 @@ type Observation struct {
 	// MoveChecks has an entry for each host whose move has not begun.
 	MoveChecks map[model.HostID]MoveCheck
 	Pending    map[model.HostID]bool // the hosts whose response is overdue; they get no further queries
+
+	remains *pki.Shared // see ForQueries
 }
 
 // Assemble builds Have from the facts. It also completes Goal.Want, since adopted components are desired as they are.

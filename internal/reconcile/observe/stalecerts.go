@@ -26,6 +26,15 @@ func restartsForCerts(h *model.Host, want *goal.Host, keys Keyring, f inspect.Fa
 			h.Components[v].Running = older.Because(why)
 		}
 	}
+	why := lostKubeletCert(want, f)
+	if want.DropsEmbeddedCert(f.KubeletEmbedded, now) {
+		why = "the client certificate in " + want.Inputs.Layout.Kubelet.Kubeconfig + " has expired"
+	}
+	if kubelet := &h.Components[model.Kubelet]; why != "" && h.Runs(model.Kubelet) {
+		kubelet.Running = model.Is(model.Older).Because(why)
+	} else if why != "" {
+		kubelet.Running = kubelet.Running.Because(why)
+	}
 }
 
 // awaitsRestart keeps the certificate that an API server presents from counting as wrong while only its restart can change it.
@@ -69,6 +78,9 @@ func hasOldCert(want *goal.Host, v model.Component, keys Keyring, f inspect.Fact
 	for _, c := range want.Certs {
 		if !slices.Contains(svc.Once, c.Path) {
 			continue
+		}
+		if !c.OnlyEnd && !pki.IsPEM(f.Files[c.Path]) {
+			return "it only reads its certificate at startup, and gets a new one"
 		}
 		if have, err := pki.Inspect(f.Files[c.Path], keys.ca(c.Issuer, f)); err == nil && pki.Explain(have, c, now) != "" {
 			return "it only reads its certificate at startup, and the certificate is due for renewal"

@@ -36,6 +36,13 @@ func InstallFiles(ctx context.Context, e remote.Env, r Request) error {
 		}
 		files = append(files, more...)
 	}
+	if slices.Contains(r.Set, model.Kubelet) {
+		conf, err := remote.WithoutExpiredCert(ctx, e, h)
+		if err != nil {
+			return err
+		}
+		files = append(files, conf...)
+	}
 	for _, svc := range services {
 		files = append(files, svc.Rendered()...)
 	}

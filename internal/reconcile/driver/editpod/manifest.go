@@ -35,7 +35,7 @@ func editManifest(ctx context.Context, e remote.Env, r change.Request, h *goal.H
 		aside = service.HiddenManifest(svc.Path())
 		text, err = e.Host.ReadFile(ctx, aside)
 	}
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || err == nil && strings.TrimSpace(string(text)) == "" {
 		return false, nil
 	} else if err != nil {
 		return false, err

@@ -169,10 +169,10 @@ func (o *Observer) gather(ctx context.Context, ids []model.HostID, wait waiting)
 	o.recheckOldEtcd(ctx, out, keys.Shared)
 	var wg sync.WaitGroup
 	wg.Go(func() { out.Tried = o.testEndpoint(ctx, out, keys.Shared, ids) })
-	wg.Go(func() { out.Etcd = o.queryEtcd(ctx, out, keys.Shared, wait != waiting{}) })
-	wg.Go(func() { out.API = o.queryAPI(ctx, out, keys.Shared) })
+	wg.Go(func() { out.Etcd = o.queryEtcd(ctx, out, keys.ForQueries(), wait != waiting{}) })
+	wg.Go(func() { out.API = o.queryAPI(ctx, out, keys.ForQueries()) })
 	wg.Wait()
-	if keys.Shared == nil && keys.Err != nil {
+	if keys.Shared == nil && keys.Err != nil && out.Etcd.Err != nil {
 		out.Etcd.Err = fmt.Errorf("etcd cannot be queried without the cluster's keys: %w", keys.Err)
 	}
 	out.HideLost()

@@ -69,6 +69,7 @@ type Facts struct {
 	Bootstrapped     bool              // etcd was once ready here
 	Kubelet          bool              // the kubelet has a client certificate that is still valid
 	KubeletCert      *x509.Certificate // that certificate, even if it has expired; nil if there is none
+	KubeletKeyLost   bool              // its kubeconfig names that file, which is missing or has no complete key
 	Sums             map[string]string
 	Modes            map[string]service.Mode // of the files in Sums
 	HostsBlock       string                  // quorate's block in its /etc/hosts
@@ -167,7 +168,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 			f.Admins = append(f.Admins, []byte(text))
 		}
 	}
-	f.Conflist, f.Routes = frames["conflist"], frames["routes"]
+	f.Conflist, f.Routes, f.KubeletKeyLost = frames["conflist"], frames["routes"], line("kubelet-key-lost") == "yes"
 	f.Agent, f.Move, f.KubeletFiles = readAgent(frames), readMove(frames, f.EtcdFlags), readKubeletFiles(frames["kubelet-files"])
 	f.Modes, f.KubeletRoot = modes(frames["modes"]), kubeletRoot(frames["addressed"], at)
 	f.Links, f.Brought = service.Pairs(frames["links"], " "), Lines(frames["brought"])

@@ -232,6 +232,13 @@ if [ -f $AT_HISTORY_UNIT ]; then
 fi
 frame "conflist"; show $AT_CONFLIST
 frame "routes"; [ ! -f $AT_ROUTES ] || cat $AT_ROUTES
+# The files that hold a private key to its end.
+set -- $AT_KUBELET_CLIENT $AT_CA_KEY $AT_ETCD_CA_KEY; for f in $PEMS; do set -- "$@" "${f#*:}"; done
+whole_keys=$(grep -ls -D skip -e '-----END .*PRIVATE KEY-----' "$@")
+has_key() { case $NL$whole_keys$NL in *"$NL$1$NL"*) ;; *) return 1 ;; esac; }
+# The kubeconfigs whose key is cut short: it lacks "-END", in each of its three forms in base64.
+cut_keys=$NL$(grep -Hs -D skip '^ *client-key-data: LS0t' "$@" | sed -nE '/LS0tRU5E|LS1FTkQg|LS0tLUVO/!s/:.*//p')$NL
+frame "kubelet-key-lost"; has_key $AT_KUBELET_CLIENT || ! grep -qs -D skip "^[^#]*$AT_KUBELET_CLIENT" $AT_KUBELET_CONF || echo yes
 # One awk process prints all excerpts of files. Each argument is FRAME,FROM,TO,FILE... and selects the lines from a match of FROM to a
 # match of TO, or to the end if TO is empty. The kubelet's client key shares a file with its certificate, and is not printed.
 set -- "named,--(hostname-override|name)=,^,$AT_UNITS/$UNIT_KUBELET.service,$AT_UNITS/$UNIT_ETCD.service,$AT_KUBELET_FLAGS" \
@@ -244,11 +251,16 @@ for f in $PEMS; do
 	case " $KEYS " in *" ${f%%:*} "*) continue ;; esac
 	if [ "${f%%:*}" = "${f#*:}" ]; then
 		f=${f%%:*}
-		[ ! -s "$f" ] || set -- "$@" "conf $f,^ *(client-certificate-data|server):,^,$f"
+		case $cut_keys in *"$NL$f$NL"*) set -- "$@" "conf $f" && continue ;; esac
+		[ ! -f "$f" ] || set -- "$@" "conf $f,^ *(client-certificate-data|server):,^,$f"
 		continue
 	fi
-	[ -s "${f#*:}" ] && [ -f "${f%%:*}" ] && set -- "$@" "file ${f%%:*},BEGIN CERTIFICATE,END CERTIFICATE,${f%%:*}"
+	has_key "${f#*:}" && [ -f "${f%%:*}" ] && set -- "$@" "file ${f%%:*},BEGIN CERTIFICATE,END CERTIFICATE,${f%%:*}"
 done
+# Without the key of etcd's CA, quorate can query etcd only with a client certificate that exists.
+if [ -s $AT_SA_KEY ] && ! has_key "$AT_ETCD_CA_KEY"; then
+	case " $KEYS " in *" $AT_ETCD_CLIENT_KEY "*) ;; *) KEYS="$KEYS $AT_ETCD_CLIENT_KEY" ;; esac
+fi
 for f in $AT_CONF/super-admin.conf /root/.kube/config; do [ ! -f $f ] || set -- "$@" "personal $f,^ *client-certificate-data:,^,$f"; done
 # Expiry dates that are easily missed: copies of the CA in kubeconfigs, and the kubelet's other certificates.
 set -- "$@" "embedded,^ *client-certificate-data:,^,$AT_KUBELET_CONF" \
@@ -262,7 +274,7 @@ for f in $AT_KUBELET_CONF $AT_KUBE_PROXY_CONF $AT_CONTROLLER_MANAGER_CONF $AT_SC
 	case "$k " in *" $f "*) ;; *) k="$k $f"; set -- "$@" "trusts $f,^[- ]*certificate-authority-data:,^,$f" ;; esac
 done
 # Without the CA key, quorate can query the API only with a client certificate that exists.
-if [ ! -s $AT_CA_KEY ] && [ -s $AT_SA_KEY ]; then
+if [ -s $AT_SA_KEY ] && ! has_key "$AT_CA_KEY"; then
 	for n in admin.conf super-admin.conf; do set -- "$@" "admin $n,^ *client-(certificate|key)-data:,^,$AT_CONF/$n"; done
 	set -- "$@" "admin api-client,,,$AT_API_CLIENT_CERT,$AT_API_CLIENT_KEY"
 fi

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"quorate.dev/quorate/internal/model"
@@ -92,7 +93,7 @@ func (s Issue) Do(ctx context.Context, e remote.Env) error {
 // issue issues the certificates that are missing or out of date.
 func (s Issue) issue(ctx context.Context, e remote.Env, h *goal.Host) error {
 	now := time.Now()
-	var files []host.File
+	files := lostPublicFiles(e, h)
 	for _, c := range h.Certs {
 		if reissuedUnchanged(e, c) {
 			continue
@@ -121,6 +122,17 @@ func (s Issue) issue(ctx context.Context, e remote.Env, h *goal.Host) error {
 		return err
 	}
 	return remote.RefreshCopies(ctx, e, h)
+}
+
+// lostPublicFiles returns the CA certificates and the public key that a control plane node has lost.
+func lostPublicFiles(e remote.Env, h *goal.Host) []host.File {
+	at := e.Goal.Layout.PKI
+	if !h.Node.ControlPlane || !precond.HoldsKeys(e.Have.Hosts[e.ID()]) {
+		return nil
+	}
+	return lists.Where(e.Shared.Files(at), func(f host.File) bool {
+		return slices.Contains(pki.PublicPaths(at), f.Path) && !pki.IsPEM(e.Files[f.Path])
+	})
 }
 
 // keepOwners gives files the owner and mode of those that they replace.

@@ -62,14 +62,17 @@ func (s CreateCAs) Interim(*model.Cluster) {}
 
 // CopyKeys copies the cluster's existing keys to a host that lacks them: all of them to a control plane node, and only the CA certificate
 // to a worker.
-type CopyKeys struct{ precond.Host }
+type CopyKeys struct {
+	precond.Host
+	why string
+}
 
 func (s CopyKeys) About() plan.About {
 	title := "copy the cluster's keys"
 	if s.Want.Keys.Is(model.PublicKeys) {
 		title = "copy the CA certificates"
 	}
-	return plan.About{Kind: "keys", Host: s.ID, Title: title}
+	return plan.About{Kind: "keys", Host: s.ID, Title: title, Why: s.why}
 }
 
 func (s CopyKeys) Need(c model.Cluster) error {
@@ -85,6 +88,9 @@ func (s CopyKeys) Need(c model.Cluster) error {
 	if _, ok := precond.Anyone(c, precond.HoldsKeys); !ok {
 		if err := c.ControlPlaneLost(); err != nil {
 			return plan.OperatorError{Err: err}
+		}
+		if s.why != "" {
+			return errors.New("no reachable control plane node holds all of the cluster's keys: " + s.why)
 		}
 		return errors.New("no reachable control plane node holds the cluster's keys")
 	}
@@ -106,7 +112,7 @@ func (s CopyKeys) Effect(c *model.Cluster) {
 }
 
 func (s CopyKeys) Interim(c *model.Cluster) {
-	c.Edit(s.ID, func(h *model.Host) { h.Keys = model.Is(model.PartialKeys) })
+	c.Edit(s.ID, func(h *model.Host) { h.Keys = model.Is(model.PartialKeys).Because(s.why) })
 }
 
 //go:embed installkeys.sh

@@ -24,7 +24,7 @@ func CreateRule(have, want model.Cluster) []plan.Step {
 
 func Rule(have *model.Host, at precond.Host, c model.Cluster) (out []plan.Step) {
 	if c.CAsCreated.Is(true) && !model.Same(have.Keys, at.Want.Keys) {
-		out = append(out, CopyKeys{Host: at})
+		out = append(out, CopyKeys{at, precond.LostKeys(have.Keys)})
 	}
 	if c.LacksCAs(have) {
 		out = append(out, takeCAs(have, at, c))

@@ -62,3 +62,11 @@ func NoneLockedOut(c model.Cluster) error {
 	}
 	return nil
 }
+
+// LostKeys names the shared files that a host once had and has lost, or returns "".
+func LostKeys(keys model.Known[model.Keys]) string {
+	if !keys.Known() {
+		return ""
+	}
+	return keys.Why()
+}

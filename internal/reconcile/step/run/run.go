@@ -151,6 +151,9 @@ func (s Step) Need(c model.Cluster) error {
 	if c.Origins.Adopted() && s.Want.Roles.Has(model.ControlPlane) && h.Keys.Is(model.NoKeys) && s.Want.Keys.Not(model.NoKeys) {
 		return errors.New("it does not have the cluster's keys yet")
 	}
+	if precond.LostKeys(h.Keys) != "" && !model.Same(h.Keys, s.Want.Keys) { // its services' copies may be the last ones
+		return errors.New("it does not have the cluster's keys yet")
+	}
 	if c.LacksCAs(&h) {
 		return precond.ErrOldCAs
 	}

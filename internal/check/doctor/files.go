@@ -1,0 +1,98 @@
+package doctor
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+)
+
+// lostFiles reports lost certificates, keys and kubeconfigs: those that the observation covers, and any that a process has in its flags.
+func (s *Seen) lostFiles(found say) {
+	named := map[model.HostID]string{}
+	for _, f := range s.LostFiles() {
+		named[model.HostID(f.Host)] += f.Problem
+		found(model.HostID(f.Host), f.Fix, "%s", f.Problem)
+	}
+	for _, id := range s.LoggedIn() {
+		for _, v := range compared {
+			want := s.Goal.Host(id).Services[v]
+			if want == nil {
+				continue
+			}
+			for _, file := range s.lostBy(id, v) {
+				fix := observe.RestoreFile(s.Goal.Host(id), s.Facts[id], file)
+				if slices.ContainsFunc(want.Files, func(f service.File) bool { return f.Path == file }) ||
+					slices.ContainsFunc(want.Copies, func(c service.Copy) bool { return c.To == file }) {
+					fix = runApply
+				}
+				if !strings.Contains(named[id], file+" ") {
+					named[id] += file + " "
+					found(id, fix, "%s is missing or empty, and %s needs it", file, v)
+				}
+			}
+		}
+	}
+}
+
+// lostBy returns the missing files that a component names in its flags, or of which it has a copy.
+func (s *Seen) lostBy(id model.HostID, v model.Component) []string {
+	files, sums := inspect.Lines(s.process(id, "lost "+v.String())), s.Facts[id].Sums
+	for _, c := range s.Goal.Host(id).Services[v].Copies {
+		if sums[c.From] == "" && sums[c.To] != "" {
+			files = append(files, c.From)
+		}
+	}
+	return files
+}
+
+// lostManifests reports the missing and damaged manifests of a host that has others.
+func (s *Seen) lostManifests(found say) {
+	for _, id := range s.LoggedIn() {
+		f := s.Facts[id]
+		hasManifest := func(v model.Component) bool { return f.Services[v].Manifest != "" }
+		if s.Have.Hosts[id].Move.Active() || !slices.ContainsFunc(compared, hasManifest) {
+			continue
+		}
+		fix := runApply
+		if s.Goal.Layout.Origins.Adopted() && len(s.Have.Serving()) == 0 { // kubeadm's configuration is in the cluster
+			fix = "restore it from a backup, or with kubeadm init phase and the cluster's kubeadm configuration"
+		}
+		for _, v := range compared {
+			switch want, is := s.Goal.Host(id).Services[v], f.Services[v]; {
+			case want == nil || want.Made == nil:
+			case is.Manifest == "":
+				found(id, fix, "%s is missing or empty", want.Path())
+			case !service.WholeManifest(is.Manifest) && !is.Up:
+				aside := path.Join(path.Dir(want.Path()), "..", path.Base(want.Path())+".damaged")
+				found(id, "run `mv "+want.Path()+" "+aside+"`, and then "+fix+"; or correct the file, which keeps any manual changes",
+					"%s is not a complete pod manifest", want.Path())
+			}
+		}
+	}
+}
+
+// alteredFiles reports quorate's own files and binaries that something else has changed.
+func (s *Seen) alteredFiles(found say) {
+	for _, id := range s.LoggedIn() {
+		f := s.Facts[id]
+		for _, v := range compared {
+			want := s.Goal.Host(id).Services[v]
+			if want == nil {
+				continue
+			}
+			if files := want.Altered(f.Services[v], f.Sums); len(files) > 0 {
+				found(id, runApply, "the configuration of %s was changed or deleted outside quorate: %s", v, strings.Join(files, ", "))
+			}
+			binary := s.Goal.LayoutOn(id).Binary(v.String())
+			_, ours := s.Goal.Host(id).Binaries[binary]
+			if sum := f.Binaries[binary]; ours && sum != "" && f.Stored[binary] != "" && sum != path.Base(path.Dir(f.Stored[binary])) {
+				found(id, runApply, "%s is not the binary that quorate installed", binary)
+			}
+		}
+	}
+}

@@ -1,0 +1,156 @@
+package doctor
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/edit"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+//go:embed processes.sh
+var processesText string
+
+// compared are the components whose processes are compared with their files.
+var compared = []model.Component{model.Containerd, model.Etcd, model.APIServer, model.ControllerManager, model.Scheduler, model.Kubelet,
+	model.KubeProxy}
+
+// processes is how the running components of a host relate to their files.
+type processes struct {
+	host.Reply
+	lostFlags []string // those that an adopted kubelet needs or runs with, and that its unit's files do not set
+}
+
+// queryProcesses hands the query of each host to ask, which runs them concurrently.
+func (s *Seen) queryProcesses(ctx context.Context, hosts map[model.HostID]host.Host, ask func(string, func() error)) {
+	s.processes = map[model.HostID]*processes{}
+	onDocker := s.OnDocker()
+	for _, id := range s.LoggedIn() {
+		at, p := s.Goal.LayoutOn(id), &processes{}
+		script := host.Script{What: "compare processes with their files", Text: at.Script(processesText)}
+		for _, v := range compared {
+			otherRuntime := v == model.Containerd && (at.CRIO || slices.Contains(onDocker, id) || !s.Facts[id].Services[model.Kubelet].Installed)
+			if is := s.Facts[id].Services[v]; is.Up && is.PID != 0 && s.Goal.Host(id).Services[v] != nil && !otherRuntime {
+				script.Args = append(script.Args, fmt.Sprintf("%s:%d", v, is.PID))
+			}
+		}
+		if len(script.Args) == 0 {
+			continue
+		}
+		s.processes[id] = p
+		ask("the processes on "+string(id), func() (err error) {
+			p.Reply, err = host.Inspect(ctx, hosts[id], script)
+			p.lostFlags = s.lostFlags(ctx, hosts[id], id)
+			return err
+		})
+	}
+}
+
+// lostFlags reads the unit of a kubelet that kubeadm has set up. It judges only a unit that it can parse, and that starts no wrapper.
+func (s *Seen) lostFlags(ctx context.Context, h host.Host, id model.HostID) []string {
+	is := s.Facts[id].Services[model.Kubelet]
+	if s.Goal.Host(id).Origin != model.FoundPods || !is.Installed {
+		return nil
+	}
+	unit, err := remote.ReadUnit(ctx, h, s.Goal.LayoutOn(id).Service(model.Kubelet), model.Kubelet)
+	if err != nil || path.Base(unit.Binary()) != model.Kubelet.String() {
+		return nil
+	}
+	needed := lists.Add(edit.ReadArguments(is.Argv[min(1, len(is.Argv)):]).Names(), "kubeconfig")
+	return slices.DeleteFunc(needed, edit.ReadArguments(unit.Words()).Has)
+}
+
+// process returns a part of the output of processes.sh.
+func (s *Seen) process(id model.HostID, frame string) string {
+	if p := s.processes[id]; p != nil {
+		return p.Text(frame)
+	}
+	return ""
+}
+
+// withoutCRI reports a containerd that does not serve CRI, or will not after a restart. Docker's package installs such a configuration.
+func (s *Seen) withoutCRI(found say) {
+	for _, id := range s.LoggedIn() {
+		config, absent := s.process(id, "cri disabled"), s.process(id, "cri") != ""
+		if config == "" && !absent {
+			continue
+		}
+		unit := s.Goal.LayoutOn(id).Unit(model.Containerd)
+		restart := "run `systemctl restart " + unit + "`"
+		fix := "restore the previous file (a package may have kept it as .dpkg-old or .rpmsave), and then " + restart
+		if !s.Goal.Host(id).Services[model.Containerd].IsAdopted() {
+			fix = runApply
+		}
+		switch {
+		case config == "":
+			found(id, restart+"; or, if that does not help, look for \"failed to load plugin\" in its log", "%s does not serve CRI", unit)
+		case absent:
+			found(id, fix, "%s does not serve CRI, which %s disables", unit, config)
+		default:
+			found(id, fix, "%s disables CRI, so %s will not serve it after a restart", config, unit)
+		}
+	}
+}
+
+// kubeletFlags reports an adopted kubelet whose drop-in or environment file was replaced or deleted.
+func (s *Seen) kubeletFlags(found say) {
+	for _, id := range s.LoggedIn() {
+		if p := s.processes[id]; p != nil && len(p.lostFlags) > 0 {
+			found(id, "unless that is intended, restore its drop-in (usually 10-kubeadm.conf) or environment file; then run "+
+				"`systemctl daemon-reload` and `systemctl restart "+s.Goal.LayoutOn(id).Unit(model.Kubelet)+"`",
+				"the kubelet's unit no longer sets --%s", strings.Join(p.lostFlags, ", --"))
+		}
+	}
+}
+
+// kubeletVersions reports a kubelet that the version skew policy does not allow with any of the API servers.
+func (s *Seen) kubeletVersions(found say) {
+	servers := s.Versions(model.APIServer)
+	for _, id := range s.LoggedIn() {
+		is := s.Facts[id].Services[model.Kubelet].Version
+		if is == "" || len(servers) == 0 || !s.Goal.Host(id).Services[model.Kubelet].IsAdopted() {
+			continue
+		}
+		if !slices.ContainsFunc(servers, func(server string) bool {
+			behind := release.Minor(server) - release.Minor(is)
+			return behind >= 0 && behind <= release.KubeletSkew(release.Minor(server))
+		}) {
+			found(id, fmt.Sprintf("install kubelet %s, hold its package, and run `systemctl restart %s`", release.Series(servers[0]),
+				s.Goal.LayoutOn(id).Unit(model.Kubelet)), "the kubelet is %s, which Kubernetes does not support with kube-apiserver %s", is, servers[0])
+		}
+	}
+}
+
+// replacedBinaries reports the processes that would have another version after a restart.
+func (s *Seen) replacedBinaries(found say) {
+	for _, id := range s.LoggedIn() {
+		for _, v := range compared {
+			var binary, runs, installed string
+			if _, err := fmt.Sscan(s.process(id, "binary "+v.String()), &binary, &runs, &installed); err != nil || runs == installed {
+				continue
+			}
+			have, fix := s.Have.Hosts[id], "run `systemctl restart "+s.Goal.LayoutOn(id).Unit(v)+"`"
+			switch {
+			case s.Goal.Host(id).Services[v].IsAdopted() && installed == "none":
+				fix = "install " + runs + " again"
+			case s.Goal.Host(id).Services[v].IsAdopted():
+				fix = "install " + runs + " again, and hold its package; or, if the change is intended, " + fix
+			case !model.Same(have.Binaries, s.Goal.Want.Hosts[id].Binaries) || have.Components[v].Disk.Is(service.OtherBinary):
+				fix = runApply
+			}
+			if installed == "none" {
+				installed = "missing or empty"
+			}
+			found(id, fix, "%s %s is running, but %s is %s", v, runs, binary, installed)
+		}
+	}
+}

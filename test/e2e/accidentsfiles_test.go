@@ -1,0 +1,35 @@
+//go:build lab
+
+package e2e
+
+const (
+	inPKI         = "cd /etc/kubernetes/pki; "
+	kubeadmDropIn = "/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf"
+	disableCRI    = `change /etc/containerd/config.toml d
+printf 'version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri"]\n' >/etc/containerd/config.toml; systemctl restart containerd`
+)
+
+var filesAccidents = []accident{
+	{name: "public files and a key lost", check: "files", says: "sa.pub is empty",
+		cause:      by("cp1", inPKI+`sha256sum sa.pub ca.crt >/root/sums; : >sa.pub; rm ca.crt; truncate -s 90 front-proxy-client.key`),
+		afterwards: by("cp1", inPKI+`sha256sum -c /root/sums; openssl pkey -noout -in front-proxy-client.key`)},
+	{name: "a worker's certificates lost", check: "files", says: "ca.crt is damaged",
+		cause: by("w1", inPKI+`truncate -s 200 ca.crt; rm /var/lib/kubelet/pki/kubelet-client-current.pem`)},
+	{name: "service account key deleted", only: "created", check: "files", says: "sa.key is missing", cause: by("cp1", inPKI+`rm sa.key`)},
+	{name: "kubeconfig truncated", only: "adopted", check: "files", says: "admin.conf",
+		cause: by("cp1", `truncate -s -100 /etc/kubernetes/admin.conf`)},
+	{name: "manifest emptied", only: "adopted", check: "files", says: "kube-scheduler.yaml", cause: by("cp1", `: >$pods/kube-scheduler.yaml`)},
+	{name: "CRI disabled", only: "created", check: "runtime", says: "does not serve CRI", cause: by("w1", disableCRI)},
+	{name: "CRI disabled in the host's runtime", only: "adopted", check: "runtime", says: "does not serve CRI", cause: by("w1", disableCRI),
+		meanwhile: by("w1", `back /etc/containerd/config.toml`)},
+	{name: "drop-in replaced", only: "adopted", check: "files", says: "--kubeconfig",
+		cause: by("w1", `change `+kubeadmDropIn+` /^ExecStart/d`), meanwhile: by("w1", `back `+kubeadmDropIn)},
+	{name: "kubelet replaced", only: "adopted", check: "version", says: "/usr/bin/kubelet is v1.99.0",
+		cause:     by("w1", `cd /usr/bin; mv kubelet /root; printf '#!/bin/sh\necho Kubernetes v1.99.0\n' >kubelet; chmod 755 kubelet`),
+		meanwhile: by("w1", `mv /root/kubelet /usr/bin`)},
+	{name: "embedded certificate expired", only: "adopted", check: "certificates", says: "kubelet.conf expired",
+		cause: by("w1", `pem=/var/lib/kubelet/pki/kubelet-client-current.pem
+cert=$(openssl req -new -key $pem -subj /CN=system:node:w1 | openssl x509 -req -signkey $pem -days -1 | base64 -w0)
+change /etc/kubernetes/kubelet.conf "s|client-certificate: .*|client-certificate-data: $cert|
+s|client-key: .*|client-key-data: $(openssl pkey -in $pem | base64 -w0)|"; again`)},
+}
