@@ -185,6 +185,9 @@ func (r *recoveryCmd) apply(cmd *cobra.Command, s *session, c *apply.Change, don
 		if errors.As(err, new(apply.UnverifiedError)) {
 			err = fmt.Errorf("%s, but %w\nDo not restore again: fix the cause, and run `%s`, which repeats the check", done, err,
 				command(cmd, "apply"))
+		} else if errors.As(err, new(engine.RejectedError)) {
+			err = fmt.Errorf("%s, but the API does not accept writes: %w\nDo not restore again: fix the cause, and run `%s`", done, err,
+				command(cmd, "apply"))
 		} else if unwritable, is := errors.AsType[apply.UnwritableError](err); is {
 			err = fmt.Errorf("%s, but %w\nDo not restore again: fix the cause, which `%s` may show", done, err, command(cmd, "doctor"))
 			if unwritable.Deferred != nil {

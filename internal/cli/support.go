@@ -76,7 +76,9 @@ func (s *session) journalEnd(cmd *cobra.Command) string {
 
 func (s *session) diagnose(cmd *cobra.Command, ob *observe.Observation) doctor.Report {
 	st, api := status.Of(ob, nil, "", time.Now()), s.engine.AnyAPI(cmd.Context(), ob)
-	r := doctor.Gather(cmd.Context(), ob, s.hosts, api).Judge(st.Failures(), st.Unknown)
+	seen := doctor.Gather(cmd.Context(), ob, s.hosts, api)
+	seen.MeasureEtcd(cmd.Context(), s.engine.EtcdOn)
+	r := seen.Judge(st.Failures(), st.Unknown)
 	if len(ob.LoggedIn()) == 0 || plan.Make(ob.Have, ob.Goal.Want, step.Rules()).Empty() && !s.engine.KeepsVersions() {
 		return r
 	}

@@ -27,6 +27,7 @@ type Cluster struct {
 	MissingKeys MissingKeys
 	ExpiredCA   ExpiredCA
 	KubeVIP     KubeVIP
+	Writes      Writes
 	// Fixed are the clients that depend on one address, and FixedUnknown is why there may be more. No step changes them.
 	Fixed        []FixedClient
 	FixedUnknown string
@@ -137,7 +138,7 @@ func (c Cluster) Only(id HostID) Cluster {
 // Equal reports whether two clusters have the same hosts, add-ons and main cluster-wide facts, including the reasons for unknown values.
 func (c Cluster) Equal(o Cluster) bool {
 	return c.Name == o.Name && c.CAsCreated == o.CAsCreated && c.Conflict == o.Conflict && c.Published == o.Published &&
-		maps.Equal(c.Hosts, o.Hosts) && maps.Equal(c.Addons, o.Addons)
+		c.Writes == o.Writes && maps.Equal(c.Hosts, o.Hosts) && maps.Equal(c.Addons, o.Addons)
 }
 
 // Edit changes one host of the cluster. The pointer is only valid during the call.

@@ -69,12 +69,7 @@ func (s *Seen) etcd(found say) {
 		}
 		found(silent.Host, fix, "%s", silent)
 	}
-	for _, id := range s.IDs() {
-		if raised := s.Etcd.Status[id].Alarms; len(raised) > 0 {
-			found("", "quorate etcd alarm", "etcd has raised the %s alarm and rejects writes", raised[0].Kind)
-			return
-		}
-	}
+	s.alarms(found)
 }
 
 // signs are fatal log messages that a restart does not fix.

@@ -45,6 +45,7 @@ type Seen struct {
 	conversions []string // why custom resources cannot be read
 	fullCIDRs   []string // Service CIDRs with no free address
 	events      []string
+	usage       etcdUsage
 	oldCAPods   []kubeapi.CAReader
 
 	network       []podnetwork.Result

@@ -108,16 +108,16 @@ func (f *Survey) query(ctx context.Context, seed Seed, seen Seen) (err error) {
 		return nil
 	}
 	const other = "or name another control plane node with --host"
-	if seen.expired(f.Options.Now) {
-		if err := f.fromEtcd(ctx, seed.Host, seen); err != nil {
-			return fmt.Errorf("certificates on %s have expired, and its API server could not be queried; %w; next: renew them there "+
-				"(kubeadm certs renew all; old versions have it under kubeadm alpha), "+other, seed.Address, err)
-		}
+	_, runs := seen.Process("kube-apiserver")
+	switch unread := f.fromEtcd(ctx, seed.Host, seen); {
+	case unread == nil:
 		return nil
-	}
-	if _, runs := seen.Process("kube-apiserver"); !runs {
-		return fmt.Errorf("%s has an API server manifest, but the API server is not running; next: check journalctl -u kubelet, "+other,
-			seed.Address)
+	case seen.expired(f.Options.Now):
+		return fmt.Errorf("certificates on %s have expired, and its API server could not be queried; %w; next: renew them there "+
+			"(kubeadm certs renew all; old versions have it under kubeadm alpha), "+other, seed.Address, unread)
+	case !runs:
+		return fmt.Errorf("%s has an API server manifest, but the API server is not running; %w; next: check journalctl -u kubelet, "+other,
+			seed.Address, unread)
 	}
 	return fmt.Errorf("query the API server on %s: %w; next: check that admin.conf exists there and is valid (kubeadm certs "+
 		"check-expiration; old versions have it under kubeadm alpha), "+other, seed.Address, err)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/engine"
 )
@@ -71,5 +72,5 @@ func (c *Change) tryWrite(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return api.TryWrite(ctx)
+	return kubeapi.ExplainWebhook(ctx, api.Raw, api.TryWrite(ctx))
 }

@@ -12,6 +12,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/seconds"
 	"quorate.dev/quorate/internal/util/wait"
@@ -114,7 +115,7 @@ func (r *run) retry(ctx context.Context, todo []*Item, done func([]*Item), do fu
 		}
 		if waiting := failed[0].failure(); waiting != reported && time.Since(begun) > 2*time.Second {
 			reported = waiting
-			r.Say("retrying for up to %s: %s", seconds.Seconds(r.job.Timeout), waiting)
+			r.Say("retrying for up to %s: %s", seconds.Seconds(r.job.Timeout), r.explain(ctx, errors.New(waiting)))
 		}
 		if !wait.Sleep(ctx, min(max(retryPause, time.Since(begun)/10), 5*time.Second)) {
 			return failed
@@ -156,12 +157,17 @@ func (r *run) failures(ctx context.Context, failed []*Item) error {
 	}
 	lines := lists.Map(failed[:min(len(failed), 20)], (*Item).failure)
 	if len(failed) == 1 {
-		return errors.New(lines[0])
+		return r.explain(ctx, errors.New(lines[0]))
 	}
 	if len(failed) > len(lines) {
 		lines = append(lines, fmt.Sprintf("and %d more", len(failed)-len(lines)))
 	}
-	return fmt.Errorf("%d objects failed:\n  %s", len(failed), strings.Join(lines, "\n  "))
+	return r.explain(ctx, fmt.Errorf("%d objects failed:\n  %s", len(failed), strings.Join(lines, "\n  ")))
+}
+
+// explain says how to get past a webhook that is down. It may reject the very objects that would bring it back.
+func (r *run) explain(ctx context.Context, err error) error {
+	return kubeapi.ExplainWebhook(ctx, r.job.Live.Raw, err)
 }
 
 func (r *run) sayCreated(batch []*Item) {

@@ -20,6 +20,9 @@
 // uses the last known Nodes and objects (lastknown.go). Before any step that would be harmful with one host fewer, it
 // observes all hosts again.
 //
+// A step whose write the API rejects, for example because a webhook is down, waits until nothing else can start
+// (rejected.go). The other steps may be the repair.
+//
 // # Locking
 //
 // The engine holds an flock on every reachable control plane node. Each lock is held by a shell in an SSH session, and

@@ -37,6 +37,7 @@ type work struct {
 	lost      time.Time             // when etcd lost quorum; zero while it has quorum
 	voteless  map[model.HostID]bool // the hosts that were not voters when that was last known
 	gaveUp    gaveUp
+	rejected  rejections
 	lastKnown lastKnown
 	steady    steady
 	waits     bool // the wait for late components has been announced
@@ -68,6 +69,9 @@ func (w *work) run(ctx context.Context) error {
 		case holds, idle && sees == atRest && w.awaitsStart(ob):
 			sees = allNow
 			ob, err = w.observeAgain(ctx)
+		case idle && sees == atRest && !w.rejected.steps.IsEmpty():
+			sees = allNow
+			ob, err = w.retryRejected(ctx, ob)
 		case idle && sees == atRest:
 			return w.end(ob)
 		case idle:
@@ -110,6 +114,7 @@ func (w *work) takeIn(ctx context.Context, ob *observe.Observation) (*observe.Ob
 	ob, err := w.settle(ctx, ob)
 	if err == nil {
 		w.gaveUp.leaveOut(&ob.Have)
+		ob.Have.Writes.Rejected = w.rejected.steps
 		w.lastKnown.keep(&ob.Have)
 	}
 	return ob, err
@@ -252,6 +257,7 @@ func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool
 		case r.did && plan.Done(r.step, ob.Have):
 			if w.done[r.about.Key()]++; w.done[r.about.Key()] <= maxDone {
 				r.quiet()
+				w.rejected.completed(r)
 				w.tell(Event{Kind: StepDone, Step: &r.about, Took: seconds.Seconds(took)})
 				continue
 			}
@@ -278,6 +284,9 @@ func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool
 		}
 		r.explain(ctx)
 		w.tell(Event{Kind: StepFail, Step: &r.about, Took: seconds.Seconds(took), Err: r.err.Error()})
+		if w.rejected.take(r) {
+			continue
+		}
 		fatal := w.fails.note(r.about, r.err)
 		if w.gaveUp.take(ob.Have, r.about, fatal) {
 			continue

@@ -62,6 +62,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	c.ExpiredCA.StillLoaded = o.runsWithExpiredEtcdCA(g, c, now)
 	c.JoinedWorkers, c.KeysUnpacked = o.joinedWorkers(g), keys.unpacked(g)
 	c.Published = o.API.published(c.CAsCreated)
+	c.Writes = o.writes(g)
 	o.noteVIPHeld(g, &c)
 	o.kubeVIP(g, &c, now)
 	o.fixedClients(g, &c)

@@ -24,7 +24,7 @@ type About struct {
 	// ExtendsCA marks the only step that may run while an essential CA has expired.
 	ExtendsCA bool `json:"-"`
 	// ChangesObjects marks an ordinary step that changes Nodes, add-ons or quorate's records in the API. After a restore onto new hosts, it is
-	// not proposed until the lost hosts have been removed from them.
+	// not proposed until the lost hosts have been removed from them. It also waits while the API rejects writes.
 	ChangesObjects bool `json:"-"`
 	// Limit is the timeout for the step's work.
 	Limit Limit `json:"-"`
@@ -181,7 +181,7 @@ func done(s Step, id model.HostID, c *model.Cluster) (same bool) {
 	was, h := *c, c.Hosts[id]
 	c.Try(s.Effect, func() {
 		same = h == c.Hosts[id] && c.CAsCreated == was.CAsCreated && c.Conflict == was.Conflict &&
-			c.Published == was.Published && maps.Equal(c.Addons, was.Addons)
+			c.Published == was.Published && c.Writes == was.Writes && maps.Equal(c.Addons, was.Addons)
 	}, id)
 	return same
 }

@@ -44,6 +44,7 @@ func digest(c model.Cluster) uint64 {
 	}
 	maphash.WriteComparable(&h, c.FixedUnknown)
 	maphash.WriteComparable(&h, c.DNSNodes)
+	maphash.WriteComparable(&h, c.Writes)
 	maphash.WriteComparable(&h, model.SetOf(c.JoinedWorkers...))
 	maphash.WriteComparable(&h, c.KeysUnpacked)
 	maphash.WriteComparable(&h, c.MissingKeys)
@@ -66,7 +67,7 @@ func digest(c model.Cluster) uint64 {
 }
 
 func TestDigest(t *testing.T) {
-	if n := reflect.TypeFor[model.Cluster]().NumField(); n != 26 {
+	if n := reflect.TypeFor[model.Cluster]().NumField(); n != 27 {
 		t.Errorf("a cluster has %d fields: digest must know all but its scratch and frozen", n)
 	}
 	c := nothing()

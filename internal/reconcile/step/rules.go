@@ -43,7 +43,7 @@ func Rules() []plan.Rule {
 		recovery.FinishRule,
 		nodes.LeaveRule, nodes.ForgetRule,
 	)
-	return []plan.Rule{recovery.Rule, recovery.UnlessRecovering(address.LostAddressesFirst(recovery.AfterRestore(ordinary)))}
+	return []plan.Rule{recovery.Rule, recovery.UnlessRecovering(repairFirst(address.LostAddressesFirst(recovery.AfterRestore(ordinary))))}
 }
 
 // leaderLast restarts etcd's leader after the other members, so that leadership moves only once. Each transfer can fail requests in flight.

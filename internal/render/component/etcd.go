@@ -179,6 +179,11 @@ const (
 	defaultQuota   = 2 << 30 // etcd's default, which kubeadm uses (server/storage/quota.go: DefaultQuotaBytes)
 )
 
+// SetsEtcdQuota reports whether the cluster file decides the quota. An adopted member otherwise keeps its own.
+func SetsEtcdQuota(in Inputs) bool {
+	return !in.Layout.Origins.Adopted() || in.extra("etcd")[quotaFlag] != ""
+}
+
 // EtcdQuota returns the maximum size of the database of the host's etcd member, in bytes.
 func EtcdQuota(in Inputs) int64 {
 	own, _ := strconv.ParseInt(in.extra("etcd")[quotaFlag], 10, 64)

@@ -45,7 +45,8 @@ func (s Issue) Need(c model.Cluster) error {
 	if _, ok := precond.Anyone(c, precond.HoldsKeys); !ok {
 		return errors.New("no reachable control plane node holds the cluster's keys")
 	}
-	if c.Origins.AdoptedKubeadm() && c.Addons[addon.AddonKubeadm].Not(model.Installed{Digest: service.AsFound, Valid: true}) {
+	if c.Origins.AdoptedKubeadm() && !c.Writes.Fail() &&
+		c.Addons[addon.AddonKubeadm].Not(model.Installed{Digest: service.AsFound, Valid: true}) {
 		return errors.New("the names from the file are not in the kubeadm configuration yet")
 	}
 	return nil

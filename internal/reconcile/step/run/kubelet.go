@@ -64,7 +64,8 @@ func (s Step) nodeReady(c model.Cluster, h model.Host) error {
 	if len(serving) == 0 {
 		return precond.NoAPI(c, " yet")
 	}
-	if !c.Addons["rbac"].Known() || c.Addons["rbac"].Is(model.Installed{}) {
+	repairs := c.Writes.Fail() && h.Node.Registered.Is(true) // the node may run the webhook that rejects the rules
+	if !repairs && (!c.Addons["rbac"].Known() || c.Addons["rbac"].Is(model.Installed{})) {
 		return errors.New("the RBAC rules for joining nodes are not applied yet")
 	}
 	route := s.Want.Via.Or(model.Route{})

@@ -11,12 +11,12 @@ import (
 )
 
 // Rule proposes the steps for the components of all hosts. On those that are serving, kubeadm's configuration in the cluster is
-// updated before the manifests, because manual joins and upgrades start from that.
+// updated before the manifests, because manual joins and upgrades start from that, unless it cannot be written.
 func Rule(have, want model.Cluster) []plan.Step {
 	var awaiting []model.HostID
 	config := have.Addons[addon.AddonKubeadm]
 	desired, wanted := want.Addons[addon.AddonKubeadm]
-	if wanted && config.Or(model.Installed{}).Digest != "" && !model.Same(config, desired) {
+	if wanted && config.Or(model.Installed{}).Digest != "" && !model.Same(config, desired) && !have.Writes.Fail() {
 		awaiting = have.Serving()
 	}
 	return precond.EachHost(func(h *model.Host, at precond.Host, c model.Cluster) []plan.Step {
