@@ -224,11 +224,14 @@ func (s *Store) programs(component, version, arch string, names []string) (map[s
 	})
 }
 
-// images returns the tar that holds exactly the images of these names.
+// images returns the tar that holds exactly the images of these names, or CoreDNS besides, as every bundle does.
 func (s *Store) images(tar, arch string, refs []string) (map[string]File, error) {
 	return s.newest([]string{tar}, func(e Entry) bool {
 		r, there := e.Files[tar]
-		return there && e.Arch == arch && slices.Equal(slices.Sorted(maps.Keys(r.Images)), slices.Sorted(slices.Values(refs)))
+		held := slices.DeleteFunc(slices.Sorted(maps.Keys(r.Images)), func(ref string) bool {
+			return strings.Contains(ref, "/coredns:") && !slices.Contains(refs, ref)
+		})
+		return there && e.Arch == arch && slices.Equal(held, slices.Sorted(slices.Values(refs)))
 	})
 }
 

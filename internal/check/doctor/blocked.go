@@ -55,9 +55,11 @@ func (r *Report) AddPlan(p plan.Plan) {
 
 // addBlocker adds a reason of the form "problem; fix". A root cause goes before the findings that advise an apply, which it would hold up.
 func (r *Report) addBlocker(id model.HostID, why string, root bool) {
+	problem, fix, _ := strings.Cut(why, "; ")
+	repeats := func(said string) bool { return strings.Contains(why, said) || strings.HasPrefix(said, problem+": ") }
 	if why == "" || slices.ContainsFunc(r.Causes, func(f finding.Finding) bool {
 		return (f.Host == "" || f.Host == string(id)) &&
-			slices.ContainsFunc(append([]string{f.Problem}, f.Symptoms...), func(said string) bool { return strings.Contains(why, said) })
+			slices.ContainsFunc(append([]string{f.Problem}, f.Symptoms...), repeats)
 	}) {
 		return
 	}
@@ -65,7 +67,6 @@ func (r *Report) addBlocker(id model.HostID, why string, root bool) {
 	if at < 0 || !root {
 		at = len(r.Causes)
 	}
-	problem, fix, _ := strings.Cut(why, "; ")
 	r.Causes = slices.Insert(r.Causes, at, finding.Finding{Level: finding.Error, Check: blockedCheck, Host: string(id), Problem: problem,
 		Fix: cmp.Or(fix, "resolve this first; `quorate plan` lists the steps that it holds up")})
 }

@@ -6,6 +6,7 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Fetcher gets the artifacts of a cluster file.
@@ -74,10 +75,25 @@ func (f Fetcher) All(ctx context.Context) (goal.Artifacts, error) {
 
 // Needed returns what the command may copy to the hosts of an architecture.
 func (f Fetcher) Needed(arch string) artifact.Needed {
+	n := goal.Needed(f.File, arch)
 	if f.ForRestore {
-		return goal.NeededToRestore(f.File, arch)
+		n = goal.NeededToRestore(f.File, arch)
 	}
-	return goal.Needed(f.File, arch)
+	if s := f.File.Spec; s.Addons.OwnDNS && s.Adopted == nil && !f.hasImages(n, arch) {
+		n.Images = lists.Without(n.Images, []string{"coredns"})
+	}
+	return n
+}
+
+// hasImages reports whether the store has a whole image set. A smaller set would be another download.
+func (f Fetcher) hasImages(n artifact.Needed, arch string) bool {
+	store, err := artifact.OpenStore("")
+	v, invalid := goal.VersionsOf(f.File)
+	if err != nil || invalid != nil {
+		return false
+	}
+	missing, err := store.For(f.File.Spec.Artifacts.Source).Missing(v, arch, artifact.Needed{Set: n.Set, Images: n.Images})
+	return err == nil && len(missing) == 0
 }
 
 // FromSource fetches binaries and image sets from a source.

@@ -40,6 +40,8 @@ type world struct {
 	steady bool         // nothing is lost and no outage was approved, so it must keep serving
 	served bool         // it was serving when the apply began
 
+	webhookDown func() bool // whether writes to the API are rejected; may be nil
+
 	late  func(*model.Cluster) // makes something unresponsive for a while
 	until time.Time
 	facts map[model.HostID]inspect.Facts // observed during that time
@@ -77,6 +79,9 @@ func (w *world) do(ctx context.Context, s plan.Step) error {
 	}
 	if w.broken == a.Host {
 		return errors.New("it fails there")
+	}
+	if a.ChangesObjects && w.webhookDown != nil && w.webhookDown() {
+		return errors.New(`Internal error occurred: failed calling webhook "policy.example.com"`)
 	}
 	if a.Kind == "add-learner" && !w.whole() {
 		return remote.ErrNotYet

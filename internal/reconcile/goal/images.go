@@ -59,9 +59,13 @@ func SingleImages(file *spec.Cluster, v artifact.Versions, set []string) (map[st
 	return refs, nil
 }
 
-// bringsDNS reports whether the cluster's CoreDNS is the version that quorate has an image of.
+// bringsDNS reports whether the cluster's CoreDNS is the version that quorate has an image of. An adopted cluster has ownDNS too, but
+// its CoreDNS is kubeadm's, and must be able to run on a new node.
 func bringsDNS(file *spec.Cluster, v artifact.Versions) bool {
 	a := file.Spec.Adopted
+	if a == nil {
+		return !file.Spec.Addons.OwnDNS
+	}
 	return !a.PinsDNS() || slices.Contains([]string{v.CoreDNS, "v" + v.CoreDNS}, service.ImageVersion(a.DNSImage))
 }
 

@@ -51,7 +51,8 @@ func needsWrites(s plan.Step, have, want model.Cluster) bool {
 	}
 	r, is := s.(run.Step)
 	if !is {
-		return about.Irreversible && h.Up() && want.Hosts[about.Host].Roles == 0
+		removes := about.Irreversible || about.Kind == "remove-member" && precond.Votes(h)
+		return removes && h.Up() && want.Hosts[about.Host].Roles == 0
 	}
 	return slices.ContainsFunc(r.Set, func(v model.Component) bool {
 		registers := v == model.Kubelet && h.Node.Registered.Is(false) && !precond.HasPods(r.Want)

@@ -73,11 +73,12 @@ func (m *maker) compose() {
 	}
 	i := slices.IndexFunc(m.Hosts, func(h Host) bool { return h.runs(model.APIServer) })
 	if i < 0 {
-		m.refuse("no API server was found")
+		m.refuse("no API server was found; if its unit is stopped or failing, bring it back (journalctl shows the cause), and adopt again")
 		return
 	}
 	if m.first = m.Hosts[i]; m.NodesErr != "" {
-		m.refuse("the nodes are not known: %s", m.NodesErr)
+		m.refuse("the nodes are not known: %s; bring one API server back (journalctl shows why its unit or etcd's fails), and adopt again",
+			m.NodesErr)
 		return
 	}
 	m.file = spec.Cluster{APIVersion: spec.APIVersion, Kind: spec.Kind, Metadata: spec.Metadata{Name: cmp.Or(m.Name, "kubernetes")}}
