@@ -59,6 +59,7 @@ type Seen struct {
 // Gather collects diagnostics from the hosts and, if api is not nil, from an API server.
 func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID]host.Host, api *kubeapi.Client) *Seen {
 	s := &Seen{Observation: ob, now: time.Now(), hosts: map[model.HostID]host.Reply{}, podLogs: map[string]string{}}
+	s.processes = map[model.HostID]*processes{}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	ask := func(what string, do func() error) {
@@ -77,14 +78,16 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 			for _, v := range s.down(id) {
 				script.Args = append(script.Args, at.Unit(v))
 			}
+			running, failed := s.queryProcesses(ctx, hosts[id], id)
 			a, err := host.Inspect(ctx, hosts[id], script)
 			mu.Lock()
 			defer mu.Unlock()
-			s.hosts[id] = a
+			if s.hosts[id], s.processes[id] = a, running; err == nil && failed != nil {
+				s.unknown = append(s.unknown, fmt.Sprintf("the processes on %s could not be checked: %v", id, failed))
+			}
 			return err
 		})
 	}
-	s.queryProcesses(ctx, hosts, ask)
 	if api != nil {
 		s.queryAPI(ctx, hosts, api, ask)
 	}

@@ -30,29 +30,20 @@ type processes struct {
 	lostFlags []string // those that an adopted kubelet needs or runs with, and that its unit's files do not set
 }
 
-// queryProcesses hands the query of each host to ask, which runs them concurrently.
-func (s *Seen) queryProcesses(ctx context.Context, hosts map[model.HostID]host.Host, ask func(string, func() error)) {
-	s.processes = map[model.HostID]*processes{}
-	onDocker := s.OnDocker()
-	for _, id := range s.LoggedIn() {
-		at, p := s.Goal.LayoutOn(id), &processes{}
-		script := host.Script{What: "compare processes with their files", Text: at.Script(processesText)}
-		for _, v := range compared {
-			otherRuntime := v == model.Containerd && (at.CRIO || slices.Contains(onDocker, id) || !s.Facts[id].Services[model.Kubelet].Installed)
-			if is := s.Facts[id].Services[v]; is.Up && is.PID != 0 && s.Goal.Host(id).Services[v] != nil && !otherRuntime {
-				script.Args = append(script.Args, fmt.Sprintf("%s:%d", v, is.PID))
-			}
+func (s *Seen) queryProcesses(ctx context.Context, h host.Host, id model.HostID) (*processes, error) {
+	at, services := s.Goal.LayoutOn(id), s.Facts[id].Services
+	needsContainerd := services[model.Kubelet].Installed && !at.CRIO && !slices.Contains(s.OnDocker(), id)
+	script := host.Script{What: "compare processes with their files", Text: at.Script(processesText)}
+	for _, v := range compared {
+		if is := services[v]; is.Up && is.PID != 0 && s.Goal.Host(id).Services[v] != nil && (v != model.Containerd || needsContainerd) {
+			script.Args = append(script.Args, fmt.Sprintf("%s:%d", v, is.PID))
 		}
-		if len(script.Args) == 0 {
-			continue
-		}
-		s.processes[id] = p
-		ask("the processes on "+string(id), func() (err error) {
-			p.Reply, err = host.Inspect(ctx, hosts[id], script)
-			p.lostFlags = s.lostFlags(ctx, hosts[id], id)
-			return err
-		})
 	}
+	reply, err := host.Inspect(ctx, h, script)
+	if err != nil {
+		return nil, err
+	}
+	return &processes{reply, s.lostFlags(ctx, h, id)}, nil
 }
 
 // lostFlags reads the unit of a kubelet that kubeadm has set up. It judges only a unit that it can parse, and that starts no wrapper.
