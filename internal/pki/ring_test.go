@@ -102,3 +102,17 @@ func TestEncryptionIsSwitchedOnInPhases(t *testing.T) {
 		t.Error("the first key cannot be rotated")
 	}
 }
+
+// An edit by hand or by configuration management may drop the comment that has the generation.
+func TestLaterGenerationMustHaveTheKeyInUse(t *testing.T) {
+	first := configuration("- {resources: [secrets], providers: [aescbc: {keys: [{name: a, secret: SECRET}]}]}")
+	later := rotateTimes(t, first, 6)
+	if !later.Supersedes(first) {
+		t.Error("a retired key is not recognized")
+	}
+	for _, provider := range []string{"aescbc: {keys: [{name: a, secret: b3RoZXI=}]}", "kms: {name: vault}"} {
+		if later.Supersedes(configuration("- {resources: [secrets], providers: [" + provider + "]}")) {
+			t.Errorf("a file with %s would be overwritten", provider)
+		}
+	}
+}

@@ -73,6 +73,7 @@ type CAReader struct {
 	Ready bool
 	// Old means that it was created before its namespace had the current CA certificates, and Early that this is not the case yet.
 	Old, Early bool
+	Recent     bool // it was created after that
 }
 
 // CAReaders returns the pods that mount the Kubernetes CA and have not finished.

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -53,5 +54,44 @@ func TestRefusedThenUnresponsive(t *testing.T) {
 	w.run(2 * time.Second)
 	if at, reset := w.resets["b"]; !reset || len(w.resets) != 1 {
 		t.Errorf("resets %v, of b at %v", w.resets, at.Sub(begin))
+	}
+}
+
+// Without a link, ARP fails for every backend. They do not all respond again at the same moment.
+func TestLocalNetworkFailureResetsNothing(t *testing.T) {
+	for _, dead := range []string{"", "c"} {
+		w := newWorld(t, "a", "b", "c")
+		w.run(3100 * time.Millisecond)
+		for _, s := range w.servers {
+			s.answer = Answer{Result: Unreachable, Reason: "no route to host"}
+		}
+		w.run(5 * time.Second)
+		for name, s := range w.servers {
+			if name != dead {
+				s.answer = Answer{}
+			}
+		}
+		w.run(time.Second)
+		w.wantResets(strings.Fields(dead)...)
+	}
+}
+
+func TestDownWhileTheOtherIsLeaving(t *testing.T) {
+	w := newWorld(t, "a", "b")
+	w.run(time.Second)
+	w.follow(w.m.Set(settings, []string{"a", "b"}, map[string]Mode{"a": Leaving}, w.now))
+	w.silence("b")
+	w.run(2 * time.Second)
+	w.want("b", Gone)
+	w.wantResets("b")
+}
+
+func TestBarredUntilItIdentifiesItself(t *testing.T) {
+	w := newWorld(t, "a")
+	for i, a := range []Answer{{Result: Bar}, {Result: NotOK}, {Result: Refused}, {Result: NotOK}, {Result: NotOK, Self: "a"}} {
+		w.servers["a"].answer = a
+		if w.run(time.Second); w.state("a").Known != (a.Self != "") {
+			t.Errorf("after response %d, it is %+v", i, w.state("a"))
+		}
 	}
 }

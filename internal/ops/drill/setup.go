@@ -37,6 +37,7 @@ type Setup struct {
 	// Flaws are the reasons why the cluster is not healthy.
 	Flaws []string
 
+	held      time.Duration // see Runner.For
 	readLease func(context.Context, model.Component) (Lease, error)
 }
 

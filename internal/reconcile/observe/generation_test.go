@@ -21,7 +21,7 @@ func TestGenerationsAreOneCluster(t *testing.T) {
 		return files
 	}
 	id, otherID := strings.Repeat("a", 64), strings.Repeat("b", 64)
-	later := with(first, at.PKI.Encryption, "# quorate generation 3\n"+string(other.Encryption))
+	later := with(first, at.PKI.Encryption, "# quorate generation 3\n"+string(shared.Encryption))
 	for name, c := range map[string]struct {
 		a, b         map[string][]byte
 		id, conflict string

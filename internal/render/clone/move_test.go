@@ -70,3 +70,26 @@ func TestMovedHostsFile(t *testing.T) {
 		t.Errorf("it becomes\n%s\nand then\n%s", got, reshuffled.HostsFile(got))
 	}
 }
+
+func TestMovedEntryThatTheBlockHasToo(t *testing.T) {
+	const managed = "# BEGIN quorate\n10.0.0.3 cp2\n# END quorate\n"
+	if got := reshuffled.HostsFile("10.0.0.3 cp2\n" + managed + "10.0.0.3 cp2\n"); got != "10.0.1.3 cp2\n"+managed+"10.0.1.3 cp2\n" {
+		t.Errorf("it becomes\n%s", got)
+	}
+}
+
+func TestMoveKeepsTokensValidAndImagesFound(t *testing.T) {
+	m := Moves{Own: reshuffled.All[0]}
+	for _, kept := range []string{
+		"--api-audiences=vault,https://10.0.0.1:6443 ",
+		"- --service-account-issuer\n    - https://10.0.0.1:6443\n    - ",
+		"--service_account_issuer \\\n  https://10.0.0.1:6443 ",
+		`"--service-account-issuer", "https://10.0.0.1:6443", "`,
+		`"--service-account-issuer=https://10.0.0.1:6443","`,
+		`{"image":"10.0.0.1:5000/etcd","command":["`,
+	} {
+		if got := m.Config(kept + "--bind-address=10.0.0.1"); got != kept+"--bind-address=10.0.0.2" {
+			t.Errorf("%s\nbecomes\n%s", kept, got)
+		}
+	}
+}

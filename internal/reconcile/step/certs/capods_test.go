@@ -59,3 +59,28 @@ func TestPodsRestartOneOfEachWorkloadAtATime(t *testing.T) {
 		}
 	}
 }
+
+func TestRepeatedRunWaitsForTheLastReplacement(t *testing.T) {
+	have := model.New("t")
+	have.Put("w1", model.Host{Reached: model.Is(true)})
+	last := kubeapi.CAReader{Node: "w1", Owner: "a", Old: true, Ready: true}
+	for name, c := range map[string]struct {
+		other  kubeapi.CAReader
+		evicts int
+	}{
+		"not ready":              {kubeapi.CAReader{Node: "w1", Recent: true}, 0},
+		"not scheduled":          {kubeapi.CAReader{Recent: true}, 0},
+		"terminating":            {kubeapi.CAReader{Node: "w1", Pod: kubeapi.Pod{Ending: true}}, 0},
+		"ready":                  {kubeapi.CAReader{Node: "w1", Recent: true, Ready: true}, 1},
+		"pending all along":      {kubeapi.CAReader{}, 1},
+		"on a node that is down": {kubeapi.CAReader{Node: "w2", Recent: true}, 1},
+	} {
+		var got evictions
+		roll := podRoll{CARotation: CARotation{RestartPods: true}, api: &got, ready: map[string]int{},
+			env: remote.Env{Have: have, Say: func(string, ...any) {}}}
+		c.other.Owner = last.Owner
+		if waits, err := roll.advance(t.Context(), []kubeapi.CAReader{last, c.other}); err != nil || waits == "" || len(got) != c.evicts {
+			t.Errorf("the other pod is %s: %d evicted, waits for %q: %v", name, len(got), waits, err)
+		}
+	}
+}
