@@ -81,7 +81,7 @@ func generationIn(text []byte) model.Generation {
 // Supersedes reports whether each key in old is the same as here, or from an earlier generation.
 func (s Shared) Supersedes(old Shared) bool {
 	is, was := s.Generations(), old.Generations()
-	if is[model.EncryptionKey] > was[model.EncryptionKey] {
+	if is[model.EncryptionKey] > was[model.EncryptionKey] && s.hasKeyInUse(old) {
 		old.Encryption = s.Encryption
 	}
 	if is[model.ServiceAccountKey] > was[model.ServiceAccountKey] {

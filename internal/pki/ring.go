@@ -59,9 +59,25 @@ func (s Shared) readRing() (r ring, err error) {
 func (r ring) text(g model.Generation) ([]byte, error) {
 	text, err := yaml.Marshal(r.whole)
 	for _, k := range r.retired {
-		text = fmt.Appendf(text, "# retired %s %s\n", k.Name, strings.Join(strings.Fields(k.Secret), ""))
+		text = fmt.Appendf(text, "# retired %s\n", k.line())
 	}
 	return headed(g, text), err
+}
+
+// hasKeyInUse reports whether the key that old encrypts with, if any, is among the current or retired ones. No rotation loses a key.
+func (s Shared) hasKeyInUse(old Shared) bool {
+	was, errWas := old.readRing()
+	if len(old.Encryption) == 0 || was.unused {
+		return true
+	}
+	is, err := s.readRing()
+	return err == nil && errWas == nil && slices.ContainsFunc(slices.Concat(is.Keys, is.retired), func(k encryptionKey) bool {
+		return k.line() == was.Keys[0].line()
+	})
+}
+
+func (k encryptionKey) line() string {
+	return k.Name + " " + strings.Join(strings.Fields(k.Secret), "")
 }
 
 // others returns the resources of the entries that a rotation leaves unchanged.
