@@ -112,7 +112,8 @@ func caReader(p *corev1.Pod, since map[string]time.Time) CAReader {
 	}
 	changed, current := since[p.Namespace]
 	r.Ready = PodReady(p) && !r.Ending
-	r.Old = r.Node != "" && !r.Ending && (!current || !p.CreationTimestamp.After(changed))
+	r.Recent = current && p.CreationTimestamp.After(changed)
+	r.Old = r.Node != "" && !r.Ending && !r.Recent
 	r.Early = r.Old && !current
 	return r
 }

@@ -72,7 +72,8 @@ type podRoll struct {
 		Evict(context.Context, kubeapi.Pod) (held string, err error)
 	}
 	env     remote.Env
-	ready   map[string]int // for each owner with a pod being replaced, how many were ready before
+	ready   map[string]int    // for each owner with a pod being replaced, how many were ready before
+	begun   model.Set[string] // the owners of the pods that this run has evicted
 	evicted int
 }
 
@@ -87,9 +88,12 @@ func (r *podRoll) advance(ctx context.Context, pods []kubeapi.CAReader) (waits s
 		return "", fmt.Errorf("%w: these pods may not trust the new CA: %s; re-create them, or rotate again with --skip-pods", remote.ErrBlocked,
 			PodNames(stay, 10))
 	}
-	ready := map[string]int{}
+	ready, missing := map[string]int{}, map[string]kubeapi.CAReader{}
 	for _, p := range pods {
 		ready[p.Owner] += model.Ordinal(p.Ready)
+		if !p.Ready && (p.Recent || p.Ending) && (p.Node == "" || r.env.Have.Hosts[model.HostID(p.Node)].Up()) {
+			missing[p.Owner] = p
+		}
 	}
 	for owner, before := range r.ready {
 		if ready[owner] >= before {
@@ -100,6 +104,10 @@ func (r *podRoll) advance(ctx context.Context, pods []kubeapi.CAReader) (waits s
 		if _, busy := r.ready[p.Owner]; busy || len(r.ready) >= podBatch {
 			continue
 		}
+		if other, is := missing[p.Owner]; is && p.Ready && !r.begun.Has(p.Owner) { // an earlier run may have evicted one
+			waits = fmt.Sprintf("the pod %s is not ready, and %s belongs to the same workload", other, p)
+			continue
+		}
 		held, err := r.api.Evict(ctx, p.Pod)
 		if err != nil {
 			return "", err
@@ -108,7 +116,7 @@ func (r *podRoll) advance(ctx context.Context, pods []kubeapi.CAReader) (waits s
 			waits = fmt.Sprintf("the pod %s cannot be evicted: %s", p, held)
 			continue
 		}
-		r.ready[p.Owner] = ready[p.Owner]
+		r.ready[p.Owner], r.begun = ready[p.Owner], r.begun.With(p.Owner)
 		r.evicted++
 		r.env.Say("%s: evicted the pod %s", p.Node, p)
 	}
