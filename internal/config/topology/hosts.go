@@ -149,3 +149,12 @@ func ResolvedTo(block, name, shared string) (led, to string) {
 func ByName(nodes []Node) []Node {
 	return slices.SortedFunc(slices.Values(nodes), func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
 }
+
+// CutBlock splits a hosts file around quorate's block, which includes its marks.
+func CutBlock(text string) (before, block, after string) {
+	block = beginMark + BlockIn(text) + endMark
+	if before, after, found := strings.Cut(text, block); found {
+		return before, block, after
+	}
+	return text, "", ""
+}

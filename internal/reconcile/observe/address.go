@@ -194,7 +194,7 @@ func stillNamed(g *goal.Goal, o *Observation, id model.HostID, m model.Move) str
 		}
 		for _, name := range slices.Sorted(maps.Keys(g.File.Spec.Components)) {
 			for flag, values := range g.File.Spec.Components[name].ExtraArgs {
-				if flag != clone.IssuerFlag && names(strings.Join(values, " ")) {
+				if !slices.Contains(clone.TokenFlags, flag) && names(strings.Join(values, " ")) {
 					return fmt.Sprintf("spec.components.%s.extraArgs.%s still has its previous address %s; change it too", name, flag, old)
 				}
 			}

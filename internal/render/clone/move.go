@@ -27,18 +27,19 @@ type Moves struct {
 	Ports   []string // those on which servers are reached
 }
 
-// IssuerFlag is the API server's flag whose value is in every service account token.
-const IssuerFlag = "service-account-issuer"
+// TokenFlags are the API server's flags whose values are in service account tokens.
+var TokenFlags = []string{"service-account-issuer", "api-audiences"}
 
 var (
-	unchanging = regexp.MustCompile(`(--` + IssuerFlag + `|image)[:= ]+\S+`)
+	unchanging = regexp.MustCompile(`(--(` + strings.ReplaceAll(strings.Join(TokenFlags, "|"), "-", "[-_]") +
+		`)["']?[=,\s\\]+(- +)?|image["']?[:= ]+)\\?["']?[^\s"']+`)
 	// anAddress matches an IP address, and what follows it if that is a port, or a peer URL as in etcd's --initial-cluster.
 	anAddress = regexp.MustCompile(`(\d+(?:\.\d+){3}|[0-9A-Fa-f]*(?::[0-9A-Fa-f]*){2,})(\]?:\d+|=http)?`)
 )
 
 // Config returns a unit, manifest, kubeconfig or other configuration file with the new addresses. Another host's address changes only
-// where it refers to a server. The token issuer stays, or all tokens would become invalid. So do image names, under which the
-// container runtime has the images.
+// where it refers to a server. The token issuer and audiences stay, or all tokens would become invalid. So do image names, under which
+// the container runtime has the images.
 func (m Moves) Config(text string) string {
 	kept := unchanging.FindAllStringIndex(text, -1)
 	var b strings.Builder
@@ -72,11 +73,15 @@ func (m Moves) successor(address string, ofServer bool) string {
 // HostsFile returns a hosts file with the new addresses. An entry follows the host that it names. One that names no host that moves,
 // such as the endpoint's, follows the server that had its address. quorate's own block is rendered, and so left alone.
 func (m Moves) HostsFile(text string) string {
+	before, block, after := topology.CutBlock(text)
+	return m.entries(before) + block + m.entries(after)
+}
+
+func (m Moves) entries(text string) string {
 	var b strings.Builder
-	rendered := topology.BlockIn(text)
 	for line := range strings.Lines(text) {
 		entry, _, _ := strings.Cut(line, "#")
-		if words := strings.Fields(entry); len(words) > 1 && !strings.Contains(rendered, "\n"+line) {
+		if words := strings.Fields(entry); len(words) > 1 {
 			if to := m.entry(canonical(words[0]), words[1:]); to != "" {
 				line = strings.Replace(line, words[0], to, 1)
 			}

@@ -71,11 +71,15 @@ func (o *Observer) search(ctx context.Context, ob *observe.Observation, id model
 		return observe.Search{Failed: host.Reason(err, string(id))}
 	}
 	found := strings.Split(lines, "\n")
+	for rendered := range strings.SplitSeq(ob.Facts[id].HostsBlock, "\n") { // the same line may also be outside the block
+		if i := slices.Index(found, goal.HostsPath+":"+rendered); i >= 0 {
+			found = slices.Delete(found, i, i+1)
+		}
+	}
 	edits := func(m clone.Moves) bool {
 		return slices.ContainsFunc(found, func(line string) bool {
 			path, text, _ := strings.Cut(line+"\n", ":")
-			rendered := strings.Contains(ob.Facts[id].HostsBlock, "\n"+text)
-			return !rendered && goal.Edited(m, path, text) != text
+			return goal.Edited(m, path, text) != text
 		})
 	}
 	out := observe.Search{Stale: slices.Contains(found, "pending") || edits(moves)}

@@ -73,6 +73,7 @@ func withNewAddresses(ctx context.Context, e remote.Env, m clone.Moves, listed s
 		if _, err := fmt.Sscanf(line, "%s %o %s %s", &reader, &f.Mode, &f.Owner, &f.Path); err != nil {
 			return nil, nil, host.Errorf(e.Host.Name(), "list its configuration files: %q: %w", line, err)
 		}
+		_, f.Path, _ = strings.Cut(strings.TrimSuffix(line, "\n"), f.Owner+" ") // it may have spaces
 		if _, read := changes[f.Path]; !read {
 			content, err := e.Host.ReadFile(ctx, f.Path)
 			if err != nil {

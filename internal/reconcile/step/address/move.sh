@@ -9,7 +9,7 @@ stop_gently() {
 stopped_manifests() { for f in "$AT_STOPPED"/*.yaml; do echo "- $f"; done; }
 
 # existing: reads lines "NAME PATH", and prints "NAME MODE OWNER PATH" for each file that exists.
-existing() { while read -r n f; do [ ! -f "$f" ] || echo "$n $(stat -L -c '%a %U:%G %n' "$f")"; done; }
+existing() { while read -r n f; do [ ! -f "$f" ] || echo "$n $(stat -L -c '%a %u:%g %n' "$f")"; done; }
 
 # restart_pending: restarts the components in $pending_restarts, except for units that were stopped on purpose. A pod's process is
 # terminated, and the kubelet restarts it.
