@@ -239,10 +239,10 @@ func failure(ctx context.Context, err error) health.Answer {
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		answer.Result = health.Refused
-	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.EHOSTDOWN):
+	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.EHOSTDOWN), errors.Is(err, syscall.ENETUNREACH):
 		answer.Result = health.Unreachable
 	case errors.Is(err, context.Canceled) && errors.Is(ctx.Err(), context.Canceled), errors.Is(err, net.ErrClosed),
-		errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE), errors.Is(err, syscall.ENETUNREACH),
+		errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE),
 		errors.Is(err, syscall.EADDRNOTAVAIL), errors.Is(err, syscall.ENOBUFS), errors.Is(err, syscall.EPERM):
 		answer.Result = health.OurFault
 	case ctx.Err() != nil, errors.As(err, &timeout) && timeout.Timeout():

@@ -73,7 +73,7 @@ func (r etcdReader) judge(s status, b config.Backend) health.Answer {
 	case s.learner:
 		return health.Answer{Result: health.Bar, Reason: "it is a learner"}
 	case s.leader == 0:
-		return health.Answer{Result: health.NotOK, Reason: "it has no leader"}
+		return health.Answer{Result: health.NotOK, Reason: "it has no leader", Self: member}
 	}
 	answer := health.Answer{Result: health.OK, Reason: "voter", Self: member, Leader: strconv.FormatUint(s.leader, 16)}
 	if s.leader == s.member {

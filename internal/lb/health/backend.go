@@ -24,6 +24,9 @@ type down struct {
 	ends   bool      // reset its sessions now, although it is merely unready
 }
 
+// unreached reports whether there is a verdict that the backend is unreachable or unresponsive.
+func (d *down) unreached() bool { return d != nil && d.to == Gone && !d.stands }
+
 // backend is the state of one server.
 type backend struct {
 	name string
@@ -53,6 +56,7 @@ type backend struct {
 	self, leader string    // the member ID and leader that it last reported
 	voted        bool      // it has been Ready as a member
 	known        bool      // it has identified itself since it was last Gone
+	barred       bool      // it was Barred when it last identified itself
 	changed      time.Time // last state change or step of shedding
 	silent       time.Time // when a check that timed out was sent
 	hung         time.Time // when a readiness check that timed out was sent

@@ -94,7 +94,7 @@ type Answer struct {
 	Reason string
 	// CutOff, with NotOK, means that only its etcd checks failed.
 	CutOff bool
-	// Self and Leader, with OK, are an etcd member's ID and its leader's. They are empty for other backends.
+	// Self and Leader are an etcd member's ID and its leader's, if it reported them. They are empty for other backends.
 	Self, Leader string
 }
 

@@ -140,6 +140,9 @@ func (m *Machine) answer(b *backend, q pending, a Answer, now time.Time) {
 		m.broken(b, q, a, now)
 		return
 	}
+	if b.down.unreached() {
+		m.recheck(now)
+	}
 	overtaken := q.at.Before(b.ready)
 	b.answered(q, now)
 	b.broken = 0
@@ -152,15 +155,26 @@ func (m *Machine) answer(b *backend, q pending, a Answer, now time.Time) {
 	case a.Result == OK && now.Before(b.doubted):
 		m.bad(b, &down{to: NotReady, reason: b.doubt, since: q.at})
 	case a.Result == OK:
-		b.known, b.cutOff = true, false
+		b.known, b.barred, b.cutOff = true, false, false
 		m.noteLeader(b, a)
 		m.good(b, q, a, now)
 	case a.Result == Bar:
-		b.goods, b.down, b.known = nil, nil, false
+		b.goods, b.down, b.known, b.barred = nil, nil, false, true
 		m.change(b, Barred, a.Reason, now)
 	default:
-		b.known, b.cutOff = true, a.CutOff
+		b.barred = b.barred && a.Self == ""
+		b.known, b.cutOff = !b.barred, a.CutOff
 		m.bad(b, &down{to: NotReady, reason: a.Reason, since: q.at})
+	}
+}
+
+// recheck is called when a backend can be reached again. The local network may have failed, so the others that it reported as
+// unreachable must fail another check before they are removed.
+func (m *Machine) recheck(now time.Time) {
+	for _, b := range m.backends {
+		if b.down.unreached() && !b.down.settle {
+			b.down, b.broken, b.next = nil, 0, now
+		}
 	}
 }
 

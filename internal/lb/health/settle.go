@@ -104,7 +104,7 @@ func (m *Machine) settle(b *backend, now time.Time) {
 		return
 	}
 	for _, other := range m.backends {
-		if other != b && other.mode == Used && other.provesNetwork(d, b, now) {
+		if other != b && (other.mode == Used || other.mode == Leaving && d.to == Gone) && other.provesNetwork(d, b, now) {
 			m.change(b, d.to, d.reason, now)
 			return
 		}
