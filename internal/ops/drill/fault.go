@@ -231,5 +231,11 @@ func (setup *Setup) possible(f Fault) error {
 	case f.Of == coreDNS && len(setup.DNS[f.Host]) == 0:
 		return fmt.Errorf("no CoreDNS pod was found on %s", f.Host)
 	}
+	for v := range model.NumComponents { // the kubelet or Docker usually starts containerd as a dependency
+		if unit := setup.Facts[f.Host].Services[v]; f.endsSSH() && unit.Up && unit.Boot == "disabled" && v != model.Containerd {
+			return fmt.Errorf("%s on %s is not enabled, so it may not start after a boot; run systemctl enable %s there", v, f.Host,
+				setup.Goal.LayoutOn(f.Host).Service(v))
+		}
+	}
 	return nil
 }

@@ -23,6 +23,9 @@ import (
 //go:embed power.sh
 var powerScript string
 
+// powerLimit is how long a power command may take.
+const powerLimit = 2 * time.Minute
+
 func (r *Runner) powerCommand(ctx context.Context, id model.HostID, args ...string) *exec.Cmd {
 	h, _ := r.File.Host(string(id))
 	cmd := exec.CommandContext(ctx, "sh", append([]string{"-c"}, args...)...)
@@ -37,7 +40,7 @@ func (r *Runner) powerOn(ctx context.Context, id, marked model.HostID) error {
 	if _, named := r.File.Host(string(id)); power == nil || !named {
 		return fmt.Errorf("a marker file on %s shows that a drill powered off %q, and the cluster file has no command to power it on", marked, id)
 	}
-	ctx, cancel := context.WithTimeout(ctx, 4*hostLimit)
+	ctx, cancel := context.WithTimeout(ctx, powerLimit)
 	defer cancel()
 	if out, err := r.powerCommand(ctx, id, power.On).CombinedOutput(); err != nil {
 		return fmt.Errorf("spec.drills.power.on failed for %s (%w): %s", id, err, bytes.TrimSpace(out))
@@ -57,7 +60,7 @@ func (r *Runner) markOff(ctx context.Context, id, marked model.HostID) error {
 
 func (r *Runner) holdOff(ctx context.Context, id model.HostID, made func()) error {
 	power := r.File.Spec.Drills.Power
-	cmd := r.powerCommand(context.WithoutCancel(ctx), id, powerScript, "quorate-drill", power.Off, power.On)
+	cmd := r.powerCommand(context.WithoutCancel(ctx), id, powerScript, "quorate-drill", power.Off, power.On, fmt.Sprint(powerLimit.Seconds()))
 	in, errIn := cmd.StdinPipe()
 	out, errOut := cmd.StdoutPipe()
 	if err := cmp.Or(errIn, errOut); err != nil {

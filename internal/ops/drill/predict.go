@@ -156,7 +156,7 @@ func (p *forecast) outages(then model.Cluster) {
 	}
 	if len(p.DNS) > 0 && p.last(func(id model.HostID) bool {
 		return len(p.DNS[id]) > 0 && !slices.ContainsFunc(p.faults,
-			func(f Fault) bool { return f.Host == id && (f.takes(coreDNS) || f.takesNode()) })
+			func(f Fault) bool { return f.Host == id && (f.takes(coreDNS) || f.takesNode() || p.outlastsNode(f)) })
 	}) == "" {
 		stops("no CoreDNS pod is serving", DNS)
 	}
@@ -246,13 +246,22 @@ func (setup *Setup) evicts(f Fault) bool {
 		setup.Have.Hosts[f.Host].Roles.Has(model.Worker)
 }
 
-func (p *forecast) pods(f Fault) {
+// outlastsNode reports whether a static pod is kept stopped until its node may be NotReady. A kubelet renews its lease every 10 s.
+func (p *forecast) outlastsNode(f Fault) bool {
+	return f.holdsKubelet() && p.held > p.nodeGrace()-10*time.Second
+}
+
+// nodeGrace returns how long a node stays Ready after its last heartbeat.
+func (p *forecast) nodeGrace() time.Duration {
 	grace := 50 * time.Second
 	if release.Minor(p.Goal.File.Spec.Kubernetes.Version) < 32 {
 		grace = 40 * time.Second
 	}
-	lost := p.timeout(model.ControllerManager, "node-monitor-grace-period", grace) +
-		p.timeout(model.ControllerManager, "node-monitor-period", 5*time.Second)
+	return p.timeout(model.ControllerManager, "node-monitor-grace-period", grace)
+}
+
+func (p *forecast) pods(f Fault) {
+	lost := p.nodeGrace() + p.timeout(model.ControllerManager, "node-monitor-period", 5*time.Second)
 	if f.Of == model.Containerd {
 		lost = runtimeMissed
 	}

@@ -61,6 +61,7 @@ func (r *Runner) Survey(ctx context.Context) (*Setup, error) {
 		return nil, errors.New(why)
 	}
 	setup := &Setup{Observation: ob, HostInfos: map[model.HostID]HostInfo{}, Leases: map[model.Component]Lease{},
+		held:  r.For,
 		DNS:   map[model.HostID][]string{},
 		Flaws: status.Of(ob, nil, "not planned", time.Now()).Failures()}
 	if setup.LocalLB, err = component.FailoverTimesOf(ob.Goal.Base); err != nil {
