@@ -41,7 +41,8 @@ func TestStoppedStaticPodTakesItsNodeInTime(t *testing.T) {
 
 func TestNoRebootThatLeavesAComponentStopped(t *testing.T) {
 	setup := newSetup(t, "")
-	setup.Facts = map[model.HostID]inspect.Facts{"cp3": {Services: map[model.Component]service.State{model.Etcd: {Up: true, Boot: "disabled"}}}}
+	units := map[model.Component]service.State{model.Etcd: {Up: true, Boot: "disabled"}}
+	setup.Facts = map[model.HostID]inspect.Facts{"cp3": {Services: units}}
 	for name, refused := range map[string]bool{"reboot@cp3": true, "reboot@cp2": false, "cut@cp3": false} {
 		if _, err := new(Runner).admit(setup, name); (err != nil) != refused {
 			t.Errorf("%s: %v", name, err)

@@ -20,7 +20,7 @@ func TestStaleEntryThatTheBlockHasToo(t *testing.T) {
 	moves := clone.Moves{All: []clone.Move{{Name: "w1", From: []string{"10.0.0.2"}, To: "10.0.1.2"}}}
 	for times, stale := range map[int]bool{1: false, 2: true} {
 		h := hosttest.New("cp1")
-		h.Reply(strings.Repeat("/etc/hosts:10.0.0.2 w1\n", times))
+		h.Handle(hosttest.Frames(map[string]string{"output": strings.Repeat("/etc/hosts:10.0.0.2 w1\n", times)}))
 		o := Observer{Hosts: map[model.HostID]host.Host{"cp1": h}}
 		if got := o.search(t.Context(), ob, "cp1", moves); got.Stale != stale || got.Failed != "" {
 			t.Errorf("with the entry %d times: %+v", times, got)
