@@ -27,6 +27,7 @@ import (
 	"quorate.dev/quorate/internal/ops/drill"
 	"quorate.dev/quorate/internal/ops/drill/rehearse"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
+	"quorate.dev/quorate/internal/ops/leave"
 	"quorate.dev/quorate/internal/ops/status"
 	"quorate.dev/quorate/internal/ops/undo"
 	"quorate.dev/quorate/internal/reconcile/engine"
@@ -90,8 +91,8 @@ func samples() map[string]any {
 		"defrag": map[string]any{"members": filled[[]defrag.Result]()}, "probe": map[string]any{"report": filled[traffic.Report]()},
 		"error": filled[failure](), "version": filled[version.Info](), "file": filled[fileDoc](), "kubeconfig": filled[kubeconfigDoc](),
 		"token": filled[tokenDoc](), "tokens": filled[tokensDoc](), "tokenDeleted": filled[tokenDeletedDoc](),
-		"forgotten": filled[forgottenDoc](),
-		"keep":      filled[agent.Report](), "doctor": filled[doctor.Report](), "support": filled[support.Bundle](),
+		"forgotten": filled[forgottenDoc](), "leave": filled[leave.Plan](),
+		"keep": filled[agent.Report](), "doctor": filled[doctor.Report](), "support": filled[support.Bundle](),
 		"drills": filled[drill.Report](), "rehearsal": filled[rehearse.Result](),
 		"undoPlan": filled[undo.Plan](), "undoResult": filled[undo.Plan](), "objectHistory": filled[undo.History](),
 		"backupKey": filled[backupKeyDoc](), "backups": filled[backup.Listing](), "backup": filled[backup.Fetched](),

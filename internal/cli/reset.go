@@ -27,8 +27,10 @@ moved to ` + layout.Quorate().Kept + ` on each host. You can run it again after 
 
 This also destroys an adopted kubeadm cluster, although quorate did not create it: the kubelet
 is disabled, and kubeadm's files and etcd's data are moved away. The container runtime, packages
-and an unmanaged etcd stay. Reset does not undo quorate adopt, and does not repair anything.
+and an unmanaged etcd stay. Reset does not repair anything.
 It refuses a cluster of hand-written units.
+
+To remove only quorate from an adopted cluster and keep the cluster, run quorate leave instead.
 
 To remove one host from a running cluster, remove it from the file and apply instead: that
 moves its work elsewhere first.`,
@@ -77,8 +79,9 @@ moves its work elsewhere first.`,
 // resetOf describes what a reset removes, and what it leaves on adopted hosts.
 func resetOf(file *spec.Cluster, ids []model.HostID) string {
 	found := lists.Where(ids, func(id model.HostID) bool { return file.IsFound(string(id)) })
-	text := fmt.Sprintf("This removes the cluster %s from %s.\n", file.Metadata.Name, model.Join(ids, ", "))
+	text := fmt.Sprintf("This destroys the cluster %s on %s.\n", file.Metadata.Name, model.Join(ids, ", "))
 	if len(found) > 0 {
+		text += "An adopted cluster is destroyed too. To keep it and remove only quorate, run `quorate leave` instead.\n"
 		text += fmt.Sprintf("Not set up by quorate: %s. Reset stops the cluster's pods there and disables the kubelet. "+
 			"The files that kubeadm wrote,\nincluding keys and etcd data, are moved to %s. The container runtime, packages and the pod network's\n"+
 			"files are left in place, and reset lists them.\n", model.Join(found, ", "), layout.Quorate().Kept)

@@ -7,19 +7,20 @@ const (
 	creates  = "`quorate init` writes a cluster file, `quorate apply` creates the cluster"
 	removes  = "`quorate reset` destroys the cluster, even an adopted one; to remove one host, delete it from the file and run " +
 		"`quorate apply`"
-	resizes = "add or remove hosts in the cluster file, then run `quorate apply`"
-	leaves  = "remove the host from the cluster file, then run `quorate apply`: it drains the node first"
-	renews  = "`quorate apply` renews certificates, whether or not they have expired yet; `quorate status` shows when they expire"
-	shows   = "`quorate status` shows the nodes and what losing one would do; for kubectl: `quorate kubeconfig --merge`"
-	kubectl = "use kubectl for that; `quorate kubeconfig --merge` gives it access to the cluster"
-	lets    = "`quorate kubeconfig --merge` gives kubectl access to the cluster"
-	reboots = "use SSH, one host at a time; `quorate status` shows beforehand what losing each host would do"
-	repairs = "`quorate plan` shows what differs from the file, `quorate apply` repairs it"
-	takes   = "`quorate adopt` writes the cluster file for an existing cluster"
-	checks  = "`quorate validate` checks the file, `quorate doctor hosts` checks the machines"
-	fetches = "`quorate artifacts build` gets what a cluster needs, `quorate artifacts bundle` packs it for a machine without internet access"
-	did     = "`quorate journal` shows what was done from this machine"
-	saves   = "`quorate backup now` uploads a complete backup (spec.keep.backup); " +
+	detaches = "`quorate leave` removes quorate from an adopted cluster, which keeps running; " + removes
+	resizes  = "add or remove hosts in the cluster file, then run `quorate apply`"
+	leaves   = "remove the host from the cluster file, then run `quorate apply`: it drains the node first"
+	renews   = "`quorate apply` renews certificates, whether or not they have expired yet; `quorate status` shows when they expire"
+	shows    = "`quorate status` shows the nodes and what losing one would do; for kubectl: `quorate kubeconfig --merge`"
+	kubectl  = "use kubectl for that; `quorate kubeconfig --merge` gives it access to the cluster"
+	lets     = "`quorate kubeconfig --merge` gives kubectl access to the cluster"
+	reboots  = "use SSH, one host at a time; `quorate status` shows beforehand what losing each host would do"
+	repairs  = "`quorate plan` shows what differs from the file, `quorate apply` repairs it"
+	takes    = "`quorate adopt` writes the cluster file for an existing cluster"
+	checks   = "`quorate validate` checks the file, `quorate doctor hosts` checks the machines"
+	fetches  = "`quorate artifacts build` gets what a cluster needs, `quorate artifacts bundle` packs it for a machine without internet access"
+	did      = "`quorate journal` shows what was done from this machine"
+	saves    = "`quorate backup now` uploads a complete backup (spec.keep.backup); " +
 		"`quorate etcd snapshot save --to FILE --with-keys` saves one on this machine"
 	rewinds = "`quorate undo KIND/NAME` brings back what was deleted, `quorate etcd recover` repairs a lost quorum, and " +
 		"`quorate etcd restore SNAPSHOT` or `quorate backup restore LOCATION` rolls the whole cluster back; to choose, run " +
@@ -42,7 +43,8 @@ const (
 var elsewhere = guesses(map[string]string{
 	upgrades: "upgrade, update, set version, upgrade-cluster",
 	creates:  "create, up, install, deploy, bootstrap, start, provision, new, setup, init cluster",
-	removes:  "delete, destroy, uninstall, remove, down, teardown, clean, wipe, plan destroy, delete cluster",
+	removes:  "delete, destroy, remove, down, teardown, clean, wipe, plan destroy, delete cluster",
+	detaches: "uninstall, unadopt, detach, eject, disown, unmanage",
 	resizes:  "scale, add, add-node, join, node, expand, grow, shrink, replace, node add, hosts, workers",
 	leaves: "remove-node, delete-node, delete node, remove node, node remove, node delete, delete host, remove host, evict, decommission, " +
 		"etcd member remove",

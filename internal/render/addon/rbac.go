@@ -23,11 +23,18 @@ func account(name string) rbacv1.Subject {
 // AdminGroup is the group of cluster administrators. Unlike system:masters, it gets its permissions through RBAC, so they can be revoked.
 const AdminGroup = "quorate:admins"
 
+// The names of the ClusterRoleBindings for components.
+const (
+	KubeletAPIBinding = "kube-apiserver:kubelet-apis"
+	BootstrapBinding  = "quorate:node-bootstrapper"
+	RenewalBinding    = "quorate:approve-renewals"
+)
+
 // bindings binds the users and groups in quorate's certificates and tokens to built-in roles
 // (plugin/pkg/auth/authorizer/rbac/bootstrappolicy). The API server itself binds kube-proxy, the scheduler and the controller manager.
 func bindings() []runtime.Object {
 	// The API server calls the kubelet API for kubectl logs and exec.
-	return append([]runtime.Object{bind("kube-apiserver:kubelet-apis", "system:kubelet-api-admin", user(pki.KubeletClientUser))},
+	return append([]runtime.Object{bind(KubeletAPIBinding, "system:kubelet-api-admin", user(pki.KubeletClientUser))},
 		ownBindings()...)
 }
 
@@ -36,8 +43,8 @@ func ownBindings() []runtime.Object {
 	return []runtime.Object{
 		// The holder of a bootstrap token may request a node certificate, but an administrator must approve it, because a token is valid
 		// for any node name. A kubelet's renewals are approved automatically.
-		bind("quorate:node-bootstrapper", "system:node-bootstrapper", group("system:bootstrappers")),
-		bind("quorate:approve-renewals", "system:certificates.k8s.io:certificatesigningrequests:selfnodeclient", group("system:nodes")),
+		bind(BootstrapBinding, "system:node-bootstrapper", group("system:bootstrappers")),
+		bind(RenewalBinding, "system:certificates.k8s.io:certificatesigningrequests:selfnodeclient", group("system:nodes")),
 		bind("quorate:admins", "cluster-admin", group(AdminGroup)),
 	}
 }
