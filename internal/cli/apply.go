@@ -24,6 +24,7 @@ func planCommand() *cobra.Command {
 			"3 blocked.",
 		Args: cobra.NoArgs,
 	}
+	revertFlag(cmd, &op.AcceptRevert)
 	htmlFlag(cmd, &html, "the plan")
 	ignoreFlag(cmd, &op.IgnoreHostChecks)
 	ignoreUpgradeFlag(cmd, &op.IgnoreUpgradeChecks)
@@ -95,8 +96,13 @@ at any time: the next apply continues from the current state.`,
 		"allow steps that interrupt the API, etcd, or a worker's connection to the API")
 	ignoreFlag(cmd, &op.IgnoreHostChecks)
 	ignoreUpgradeFlag(cmd, &op.IgnoreUpgradeChecks)
+	revertFlag(cmd, &op.AcceptRevert)
 	eventFlags(cmd, "(the plan, then one event per line)")
 	return cmd
+}
+
+func revertFlag(cmd *cobra.Command, accept *bool) {
+	cmd.Flags().BoolVar(accept, "accept-revert", false, "allow a file that seems to be older than the last applied one to revert changes")
 }
 
 // operation adds the session's cluster to the options that flags have set.

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/revision"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -70,6 +72,10 @@ func (t *target) open(cmd *cobra.Command, get artifactLoader) (*session, error) 
 	}
 	warn(cmd, warnings)
 	s := &session{target: t, file: file, origin: originOf(t), hosts: map[model.HostID]host.Host{}, errOut: cmd.ErrOrStderr()}
+	source, err := s.source()
+	if err != nil {
+		return nil, err
+	}
 	if s.arts, err = get(cmd, t, file); err != nil {
 		return nil, err
 	}
@@ -80,6 +86,7 @@ func (t *target) open(cmd *cobra.Command, get artifactLoader) (*session, error) 
 		s.hosts[model.HostID(h.Name)] = connect(config)
 	}
 	s.engine = engine.New(file, s.arts, s.hosts)
+	s.engine.Source = source
 	s.engine.KeepVersions(func(file *spec.Cluster, arts goal.Artifacts) { s.file, s.arts = file, arts })
 	s.engine.OnSlowHosts(func(late []model.HostID, most time.Duration) {
 		fmt.Fprintf(s.errOut, "Still waiting for %s (gives up after %s)\n", plan.Hosts(late), seconds.Seconds(most))
@@ -88,6 +95,17 @@ func (t *target) open(cmd *cobra.Command, get artifactLoader) (*session, error) 
 		return connect(t.config(cmd, file, spec.Host{Name: d.Name, Address: d.Address}))
 	})
 	return s, nil
+}
+
+// source describes the copy of the cluster file that was just read.
+func (s *session) source() (revision.Source, error) {
+	text, err := spec.Marshal(spec.Redacted(s.file))
+	from := revision.Source{User: s.origin.By, Path: s.origin.File, Digest: revision.Digest(text), Read: time.Now().UTC()}
+	from.Machine, _ = os.Hostname() // the user and the path identify it well enough
+	if info, err := os.Stat(s.target.file); err == nil && info.Mode().IsRegular() {
+		from.Modified = info.ModTime()
+	}
+	return from, err
 }
 
 // observe opens a session and observes the cluster.

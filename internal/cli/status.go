@@ -42,6 +42,9 @@ but do not affect the exit code.`,
 		if desired != ob {
 			st.AwaitsUpgrade(desired)
 		}
+		if found := desired.Reverts(s.engine.Source); found.Evidence != "" {
+			st.Notes = append(append(st.Notes, found.Reverts...), "this file seems to be an older copy: "+found.Evidence)
+		}
 		if api := s.engine.AnyAPI(cmd.Context(), ob); api != nil && ob.API.Err == nil {
 			if st.Drills, err = api.Verdicts(cmd.Context()); err != nil {
 				st.Notes = append(st.Notes, "could not read the drill results: "+err.Error())

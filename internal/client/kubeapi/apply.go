@@ -35,11 +35,6 @@ func (c *Client) AddonDigests(ctx context.Context) (map[string]string, error) {
 	return m, err
 }
 
-// PutCluster stores the applied file in the cluster. It must not contain secrets.
-func (c *Client) PutCluster(ctx context.Context, file []byte) error {
-	return c.putConfigMap(ctx, clusterPath, map[string]string{clusterKey: string(file)})
-}
-
 func (c *Client) configMap(ctx context.Context, path string) (map[string]string, error) {
 	var m corev1.ConfigMap
 	if err := c.get(ctx, path, &m); err != nil {

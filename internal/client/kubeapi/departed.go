@@ -3,9 +3,7 @@ package kubeapi
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 )
 
@@ -31,17 +29,8 @@ func (c *Client) Departed(ctx context.Context) ([]Departed, error) {
 // Kept returns the state that is stored in the cluster: the applied file, and the removed hosts that are not yet verified as
 // cleaned up. Both are empty before the first apply.
 func (c *Client) Kept(ctx context.Context) (file []byte, left []Departed, err error) {
-	m, err := c.configMap(ctx, clusterPath)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil, nil
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	if file, left, err = keptIn(m); err != nil {
-		err = c.failed("read the list of removed hosts", err)
-	}
-	return file, left, err
+	s, left, err := c.StoredFile(ctx)
+	return s.File, left, err
 }
 
 func keptIn(m map[string]string) (file []byte, left []Departed, err error) {

@@ -34,6 +34,7 @@ type Operation struct {
 
 	IgnoreHostChecks    []string // names of checks whose errors become warnings, or "all"
 	IgnoreUpgradeChecks []string
+	AcceptRevert        bool // the file may be older than the last applied one
 	AcceptOutage        bool
 	MeasureDisks        bool // the preflight checks write a temporary file on new etcd hosts
 }
@@ -83,6 +84,7 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 	} else {
 		o.holdUpgrade(ctx, first, &c.plan, c.to)
 	}
+	o.holdOlderFile(ob, &c.plan)
 	c.checkNodes(ctx)
 	c.Unverified = podnetwork.Pending(first, podnetwork.Nodes(first))
 	if len(c.Unverified) > 0 && len(c.plan.Blocked) == 0 {
@@ -95,6 +97,7 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 func (o Operation) Check(ctx context.Context, ob *observe.Observation, p plan.Plan, to artifact.Versions) *Change {
 	p.Blocked = append(p.Blocked, overridden(ob, p)...)
 	o.holdUpgrade(ctx, ob, &p, to)
+	o.holdOlderFile(ob, &p)
 	c := &Change{Seen: ob, op: o, plan: p, to: to, faults: doctor.Examine(ctx, ob, o.Hosts, p)}
 	c.checkNodes(ctx)
 	return c
@@ -166,6 +169,9 @@ func (c *Change) Apply(ctx context.Context, command string, end func(context.Con
 		return end(ctx, err)
 	}
 	defer unlock()
+	if err := c.stillCurrent(locked); err != nil {
+		return end(locked, err)
+	}
 	steps := func() error { return c.applyTargets(locked) }
 	change := steps
 	if c.recovers() {

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/revision"
 	"quorate.dev/quorate/internal/ops/scratch"
 	"quorate.dev/quorate/internal/ops/scratch/scratchtest"
 	"quorate.dev/quorate/internal/pki"
@@ -50,9 +51,9 @@ func TestOldAPIServer(t *testing.T) {
 const system = "/api/v1/namespaces/kube-system/"
 
 func testRecords(t *testing.T, c scratchtest.Cluster) {
-	testenv.Check(t, c.API.PutCluster(t.Context(), []byte("first")))
+	testenv.Check(t, c.API.PutCluster(t.Context(), []byte("first"), revision.Source{}))
 	testenv.Check(t, c.API.PutDeparted(t.Context(), []kubeapi.Departed{{Name: "cp1"}}))
-	testenv.Check(t, c.API.PutCluster(t.Context(), []byte("second")))
+	testenv.Check(t, c.API.PutCluster(t.Context(), []byte("second"), revision.Source{}))
 	if file, left, err := c.API.Kept(t.Context()); string(file) != "second" || len(left) != 1 {
 		t.Errorf("%q, %v, %v", file, left, err)
 	}

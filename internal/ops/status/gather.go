@@ -73,6 +73,11 @@ func (s *Status) hosts(ob *observe.Observation, changes map[model.HostID]int) {
 		}
 		switch {
 		case m.Unlisted && ob.API.Err == nil: // reported below
+		case !ok && ob.API.InAppliedFile(id):
+			s.note("%s is in the last applied file but not in this one, so applying this file would remove it", id)
+			if f.Err != nil {
+				s.note("%s: %s", id, h.Why)
+			}
 		case f.Err != nil && !ok:
 			if _, left := ob.API.Left(id); left && !m.Unresponsive {
 				s.note("%s was removed from the file, and its cleanup is not verified because it could not be queried: %s", id, h.Why)

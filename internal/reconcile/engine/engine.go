@@ -13,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/revision"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -32,6 +33,8 @@ type Engine struct {
 	// DrainTime is the timeout for draining a host; with ForceDrain, the run continues despite remaining pods.
 	DrainTime  time.Duration
 	ForceDrain bool
+	// Source is where the cluster file came from. It is stored with the file.
+	Source revision.Source
 
 	observer collect.Observer
 	eyes     observer // the observer, behind an interface for tests

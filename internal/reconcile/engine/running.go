@@ -177,7 +177,7 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) remote.Env {
 		Departed: func(ctx context.Context, c *kubeapi.Client) ([]kubeapi.Departed, error) {
 			return collect.Departed(ctx, c, ob.Goal.File)
 		},
-		At: ob.HostAt,
+		At: ob.HostAt, Source: ob.InClusterTime(e.Source),
 		On: func(at model.HostID) host.Host { return e.observer.Hosts[at] },
 		API: func(ctx context.Context) (*kubeapi.Client, error) {
 			// Prefer the step's own host, where changes made through it are visible at once. A host that is being removed may stop at any

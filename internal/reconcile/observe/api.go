@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/revision"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -29,7 +30,8 @@ type APIView struct {
 	Departed []kubeapi.Departed
 	// Applied are the hosts in the last applied file.
 	Applied []string
-	Masters []model.HostID // the control plane nodes in that file
+	Stored  revision.Stored `json:"-"` // that file, with its history
+	Masters []model.HostID  // the control plane nodes in that file
 	// Elsewhere has the previous address of each host whose address in the file has changed. It may be a different machine.
 	Elsewhere     map[model.HostID]string
 	KubeadmConfig []byte // kubeadm's configuration, only in an adopted cluster

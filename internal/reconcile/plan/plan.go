@@ -155,6 +155,7 @@ type Plan struct {
 	Blocked    []Refused // if not empty, the plan must not start
 	Deferred   []Refused // steps that wait for unreachable hosts; the rest of the plan proceeds
 	Notes      []string  // what the operator should know before applying the plan
+	OlderFile  bool      // the cluster file seems to be older than the last applied one
 }
 
 // Empty reports whether there is nothing to do.

@@ -76,7 +76,11 @@ func (p Plan) Summary() string {
 	if p.Empty() {
 		return "nothing to do"
 	}
-	s := fmt.Sprintf("%s, %s, risk: %s", count(len(p.Stages), "stage"), count(p.steps(), "step"), p.Risk())
+	risk := p.Risk().String()
+	if p.OlderFile && p.Risk() == Safe {
+		risk = "reverts newer changes"
+	}
+	s := fmt.Sprintf("%s, %s, risk: %s", count(len(p.Stages), "stage"), count(p.steps(), "step"), risk)
 	if n := len(p.Blocked); n > 0 {
 		s += fmt.Sprintf("; blocked: %s", count(n, "step"))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/revision"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/transfer"
@@ -48,6 +49,8 @@ type Env struct {
 	// Departed returns the hosts that were removed from the file, and that the cluster still tracks.
 	Departed func(context.Context, *kubeapi.Client) ([]kubeapi.Departed, error)
 
+	// Source is where the cluster file came from.
+	Source revision.Source
 	// Drain holds the settings for drains.
 	Drain Draining
 

@@ -17,6 +17,7 @@ import (
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/revision"
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/render/component"
@@ -55,7 +56,7 @@ func TestLive(t *testing.T) {
 			t.Errorf("before: %v", err)
 		}
 		for _, text := range []string{"a: 1\n", "b: 2\n"} {
-			if err := c.PutCluster(ctx, []byte(text)); err != nil {
+			if err := c.PutCluster(ctx, []byte(text), revision.Source{}); err != nil {
 				t.Fatal(err)
 			}
 			if got, _, err := c.Kept(ctx); string(got) != text || err != nil {

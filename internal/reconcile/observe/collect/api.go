@@ -200,11 +200,12 @@ func Departed(ctx context.Context, c *kubeapi.Client, file *spec.Cluster) ([]kub
 
 // readApplied reads the last applied file and the list of removed hosts from the cluster.
 func readApplied(ctx context.Context, v *observe.APIView, c *kubeapi.Client, file *spec.Cluster) error {
-	text, list, err := c.Kept(ctx)
+	stored, list, err := c.StoredFile(ctx)
 	if err != nil {
 		return err
 	}
-	return v.CompareKept(file, text, list)
+	v.Stored = stored
+	return v.CompareKept(file, stored.File, list)
 }
 
 // documents returns a function that reads the server from each ConfigMap, keyed by the ConfigMap's name.

@@ -114,7 +114,7 @@ func (s Addon) Do(ctx context.Context, e remote.Env) error {
 	if err := c.PutDeparted(ctx, left); err != nil {
 		return err
 	}
-	if err := c.PutCluster(ctx, e.Goal.Applied()); err != nil {
+	if err := c.PutCluster(ctx, e.Goal.Applied(), e.Source); err != nil {
 		return err
 	}
 	return c.NoteAddon(ctx, s.Name, s.Digest)

@@ -19,7 +19,7 @@ type Forget struct {
 
 // About implements plan.Step. It is exclusive, because the list is written as a whole.
 func (s Forget) About() plan.About {
-	return plan.About{Kind: "forget", Host: s.ID, Title: "stop tracking the host", Why: "it was removed from the file and has been cleaned up",
+	return plan.About{Kind: "forget", Host: s.ID, Title: "stop tracking the host", Why: "it is not in the file and has been cleaned up",
 		Exclusive: "hosts that left", ChangesObjects: true}
 }
 

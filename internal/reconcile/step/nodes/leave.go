@@ -15,7 +15,7 @@ import (
 )
 
 // whyLeaving is the reason given for removing a host.
-const whyLeaving = "removed from the file or its role changed"
+const whyLeaving = "not in the file, or its role changed"
 
 // Stop stops the services of a host that is being removed. etcd keeps running until its member is removed, because it would otherwise
 // count as failed.
@@ -97,9 +97,9 @@ type Clean struct {
 }
 
 func (s Clean) About() plan.About {
-	why := "removed from the file or its role; destroys its cluster keys and etcd data unless --keep-keys, moves the rest to "
+	why := "not in the file, or its role changed; destroys its cluster keys and etcd data unless --keep-keys, moves the rest to "
 	if s.Keep {
-		why = "removed from the file or its role; moves its files, including keys, to "
+		why = "not in the file, or its role changed; moves its files, including keys, to "
 	}
 	why += layout.Quorate().Kept
 	if s.origin.Found() {

@@ -151,7 +151,7 @@ func (s PruneLost) Do(ctx context.Context, e remote.Env) error {
 	if err := c.PutDeparted(ctx, slices.DeleteFunc(departed, gone)); err != nil {
 		return err
 	}
-	if err := c.PutCluster(ctx, e.Goal.Applied()); err != nil {
+	if err := c.PutCluster(ctx, e.Goal.Applied(), e.Source); err != nil {
 		return err
 	}
 	e.Recovery.Pruned = true
