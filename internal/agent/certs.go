@@ -5,39 +5,22 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"time"
 
+	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/pki"
 )
 
 // takeUpTime is how long a server may keep presenting its previous certificate.
 const takeUpTime = 10 * time.Second
-
-var clientCert = regexp.MustCompile(`client-certificate-data: *(\S+)`)
-
-// embedded returns a kubeconfig's client certificate in base64: the one that belongs to Kubernetes, or else the first. It returns nil for
-// other files.
-func embedded(file []byte) (first []byte) {
-	for _, m := range clientCert.FindAllSubmatch(file, -1) {
-		if text, _ := base64.StdEncoding.DecodeString(string(m[1])); pki.OfKubernetes(text) { // the caller reports invalid data
-			return m[1]
-		}
-		if first == nil {
-			first = m[1]
-		}
-	}
-	return first
-}
 
 // due reports whether a certificate needs renewal: less than a third of its lifetime is left, or it was issued by a clock that ran far
 // ahead.
@@ -49,8 +32,8 @@ func due(c *x509.Certificate, now time.Time) bool {
 func (c Cert) read() (*x509.Certificate, []byte, error) {
 	file, err := os.ReadFile(c.Path)
 	text := file
-	if data := embedded(file); data != nil {
-		text, err = base64.StdEncoding.DecodeString(string(data))
+	if embedded := pki.EmbeddedClient(file); embedded != nil {
+		text = embedded
 	}
 	if err != nil {
 		return nil, nil, err
@@ -133,11 +116,9 @@ func (r *round) extend(ctx context.Context, c Cert, old *x509.Certificate, file 
 		return nil, err
 	}
 	if c.Path == c.KeyPath {
-		data := embedded(file)
-		if data == nil {
-			return nil, fmt.Errorf("%s has no client-certificate-data", c.Path)
+		if next, err = withClient(file, next); err != nil {
+			return nil, fmt.Errorf("%s: %w", c.Path, err)
 		}
-		next = bytes.ReplaceAll(file, data, base64.StdEncoding.AppendEncode(nil, next))
 	}
 	if is, _, err := c.read(); err != nil || !is.Equal(old) { // apply does not lock workers
 		return nil, errBusy
@@ -152,6 +133,15 @@ func (r *round) extend(ctx context.Context, c Cert, old *x509.Certificate, file 
 	}
 	r.did("renewed the certificate %s until %s", c.Name, end.Format(time.DateOnly))
 	return next, nil
+}
+
+// withClient replaces the client certificate in a kubeconfig.
+func withClient(kubeconfig, cert []byte) ([]byte, error) {
+	old := pki.EmbeddedClient(kubeconfig)
+	if old == nil {
+		return nil, errors.New("it has no client-certificate-data")
+	}
+	return edit.ReplaceData(kubeconfig, edit.ClientCertData, func(data []byte) []byte { return bytes.ReplaceAll(data, old, cert) })
 }
 
 // behind returns the copies that hold a different certificate for the same key. Copies with another key are left for apply to fix.

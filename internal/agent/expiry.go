@@ -1,16 +1,13 @@
 package agent
 
 import (
-	"encoding/base64"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 
+	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/pki"
 )
-
-var embeddedCA = regexp.MustCompile(`certificate-authority-data: *(\S+)`)
 
 // unrenewed returns the certificates that the timer monitors but does not renew. They may not exist on this host.
 func (r *round) unrenewed() []Cert {
@@ -35,8 +32,7 @@ func (r *round) measureCAs() {
 	for _, c := range slices.Concat(r.unrenewed(), r.Certs, []Cert{{Path: r.at.KubeProxy.Kubeconfig},
 		{Path: r.at.ControllerManager.Kubeconfig}, {Path: r.at.Scheduler.Kubeconfig}}) {
 		text, _ := os.ReadFile(c.Path)
-		if m := embeddedCA.FindSubmatch(text); m != nil {
-			trusted, _ := base64.StdEncoding.DecodeString(string(m[1]))
+		if trusted := edit.InUse(text, edit.CAData); trusted != nil {
 			if end := pki.CopyExpiry(trusted, ca); !end.IsZero() && end.Before(pki.CopyExpiry(ca, ca)) {
 				r.metrics.set(caEnd, end.Unix(), "ca", "ca in "+filepath.Base(c.Path))
 			}

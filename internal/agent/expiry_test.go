@@ -17,8 +17,8 @@ func TestExpiryMetrics(t *testing.T) {
 	at.CA.Cert = testenv.WriteFile(t, dir+"/ca", r.shared.CA.Cert, 0o600)
 	at.EtcdCA.Cert = testenv.WriteFile(t, dir+"/etcd", r.shared.EtcdCA.Cert, 0o600)
 	at.NoEtcdCAKey, at.EtcdClient.Cert = true, testenv.WriteFile(t, dir+"/client", client, 0o600)
-	r.at.Kubelet.Kubeconfig = testenv.WriteFile(t, dir+"/kubelet.conf", "client-certificate-data: "+base64.StdEncoding.EncodeToString(client),
-		0o600)
+	r.at.Kubelet.Kubeconfig = testenv.WriteFile(t, dir+"/kubelet.conf",
+		`{"users":[{"user":{"client-certificate-data":"`+base64.StdEncoding.EncodeToString(client)+`"}}]}`, 0o600)
 	r.certificates(t.Context())
 	text := string(r.metrics.text("prod", "cp1"))
 	for label, cert := range map[string][]byte{`ca="ca"`: r.shared.CA.Cert, `ca="etcd-ca"`: r.shared.EtcdCA.Cert,

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -46,8 +45,9 @@ plane nodes. Adopt inspects every host that the API server and etcd list, writes
 file to stdout or to --output, and writes a report to stderr. It is strictly read-only: nothing
 is changed on any host or in the cluster.
 
-The plan for that file is empty unless something has stopped or certificates have expired; the
-first apply renews those. Anything the file does not specify keeps its existing configuration.
+Adopt then makes the first plan, and shows it if it is not empty, for example because something
+has stopped or certificates have expired. That does not affect the exit code. Anything the file
+does not specify keeps its existing configuration.
 An unreachable host is listed in the file with what the other hosts know about it.
 
 Control planes that run as hand-written systemd units are also recognized. Hosts can join and
@@ -157,31 +157,28 @@ func (a *adopting) deliver(cmd *cobra.Command, file []byte, r adopt.Report) erro
 		return err
 	}
 	if a.form.json() {
+		a.showFirstPlan(cmd, file)
 		return a.form.print(cmd, "", "adopt", adoptDoc{string(file), r})
 	}
 	a.show(cmd, r)
-	expired := slices.ContainsFunc(r.Certificates, func(c adopt.Certificate) bool { return time.Now().After(c.NotAfter) })
-	return a.writeResult(cmd, file, expired)
+	return a.writeResult(cmd, file)
 }
 
-// writeResult writes the cluster file to --output or stdout, and prints the next step.
-func (a *adopting) writeResult(cmd *cobra.Command, file []byte, expired bool) error {
-	expect := "it should report nothing to do"
-	if expired {
-		expect = "it shows which of the expired certificates apply will renew"
-	}
+// writeResult writes the cluster file to --output or stdout, and prints the first plan and the next step.
+func (a *adopting) writeResult(cmd *cobra.Command, file []byte) error {
 	if a.file != "" {
-		return a.write(cmd, file, expect)
+		return a.write(cmd, file)
 	}
 	if _, err := cmd.OutOrStdout().Write(file); err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "\nNothing was changed. Save the output as cluster.yaml, then run `quorate plan`: %s.\n", expect)
+	a.showFirstPlan(cmd, file)
+	fmt.Fprint(cmd.ErrOrStderr(), "\nNothing was changed. Save the output as cluster.yaml, then run `quorate plan`.\n")
 	return nil
 }
 
 // write atomically writes the cluster file to --output. An existing file is backed up.
-func (a *adopting) write(cmd *cobra.Command, file []byte, expect string) error {
+func (a *adopting) write(cmd *cobra.Command, file []byte) error {
 	kept, err := replaceFile(a.file, file)
 	if err == nil {
 		err = os.Chmod(a.file, 0o644) // it holds no secret
@@ -189,11 +186,12 @@ func (a *adopting) write(cmd *cobra.Command, file []byte, expect string) error {
 	if err != nil {
 		return fmt.Errorf("write cluster file: %w", err)
 	}
+	a.showFirstPlan(cmd, file)
 	message := "\nwrote " + a.file + "\n"
 	if kept != "" {
 		message += "kept: " + kept + "\n"
 	}
-	_, err = fmt.Fprintf(cmd.ErrOrStderr(), "%snothing was changed on any host; next: quorate plan -f %s (%s)\n", message, a.file, expect)
+	_, err = fmt.Fprintf(cmd.ErrOrStderr(), "%snothing was changed on any host; next: quorate plan -f %s\n", message, a.file)
 	return err
 }
 

@@ -27,7 +27,7 @@ func TestAdoptWritesItsFile(t *testing.T) {
 	cmd.SetOut(&out)
 	cmd.SetErr(&errOut)
 	for _, text := range []string{"first\n", "second\n"} {
-		if err := a.writeResult(cmd, []byte(text), false); err != nil {
+		if err := a.writeResult(cmd, []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := os.ReadFile(path); err != nil || string(got) != text {

@@ -45,9 +45,10 @@ func (a *adopting) units(cmd *cobra.Command, o adopt.Options, by adopt.UnitsErro
 		return fmt.Errorf("%w: %w, written by hand; no file was written because %w", errRefused, by, refused)
 	}
 	if a.form.json() {
+		a.showFirstPlan(cmd, file)
 		return nil
 	}
-	return a.writeResult(cmd, file, found.Expired())
+	return a.writeResult(cmd, file)
 }
 
 // readCAKey reads the file that --ca-key names, if any.

@@ -72,7 +72,7 @@ func (t *target) read(cmd *cobra.Command, by reader) (*spec.Cluster, []spec.Warn
 		if data, err = localfile.ReadStream(cmd.Context(), name, cmd.InOrStdin(), spec.MaxFile); err != nil {
 			err = fmt.Errorf("read cluster file: %w", err)
 		}
-	} else {
+	} else if data = t.text; data == nil {
 		data, err = spec.ReadFile(t.file)
 	}
 	if err != nil {

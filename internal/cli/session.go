@@ -30,6 +30,7 @@ type target struct {
 	restores bool // the command restores a snapshot, so new hosts may need more binaries
 
 	file      string
+	text      []byte                   // if not nil, it is used instead of reading that file
 	sum       string                   // SHA-256 of the file that was read, in hex
 	place     func(path string) string // returns the position of a key in that file
 	acceptNew bool

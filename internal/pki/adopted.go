@@ -2,10 +2,14 @@ package pki
 
 import (
 	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"net"
 	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/node/edit"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // AsFound returns c with the subject, names, usages, key algorithm and kubeconfig server of an existing certificate. It fails if that has
@@ -50,4 +54,23 @@ func (c Cert) WithSANs(sans ...string) Cert {
 func OfKubernetes(text []byte) bool {
 	c, err := First(text)
 	return err == nil && (strings.HasPrefix(c.Subject.CommonName, "system:") || strings.HasPrefix(c.Subject.CommonName, "kubernetes-"))
+}
+
+// EmbeddedClient returns a client certificate from a kubeconfig, or nil: the current user's, unless only another belongs to Kubernetes.
+func EmbeddedClient(kubeconfig []byte) []byte {
+	if cert, found := lists.Find(edit.InAllEntries(kubeconfig, edit.ClientCertData), OfKubernetes); found {
+		return cert
+	}
+	return edit.InUse(kubeconfig, edit.ClientCertData)
+}
+
+// Matches reports whether any of the public keys belongs to the private key. An API server accepts all keys in a file.
+func (k KeyPair) Matches() bool {
+	key, err := parseKey(k.Private)
+	for block, rest := pem.Decode(k.Public); err == nil && block != nil; block, rest = pem.Decode(rest) {
+		if public, err := parsePublicKey(pem.EncodeToMemory(block)); err == nil && samePublicKey(key.Public(), public) {
+			return true
+		}
+	}
+	return false
 }

@@ -169,15 +169,13 @@ func (a Signer) checkPair(at layout.Pair) error {
 }
 
 func (k KeyPair) check(at layout.PKI) error {
-	key, err := parseKey(k.Private)
-	if err != nil {
+	if _, err := parseKey(k.Private); err != nil {
 		return fmt.Errorf("%s: %w", at.SAKey, err)
 	}
-	pub, err := parsePublicKey(k.Public)
-	if err != nil {
+	if _, err := parsePublicKey(k.Public); err != nil {
 		return fmt.Errorf("%s: %w", at.SAPub, err)
 	}
-	if !samePublicKey(key.Public(), pub) {
+	if !k.Matches() {
 		return fmt.Errorf("%s: not the public key for %s: copy both from another control plane node", at.SAPub, at.SAKey)
 	}
 	return nil

@@ -4,15 +4,14 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"slices"
 	"time"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/node/edit"
 )
 
 // MissingKeyError means that a certificate cannot be issued because its CA's key is kept outside the cluster, or lost.
@@ -69,28 +68,23 @@ func (a Signer) usable() error {
 	return nil
 }
 
-var embedded = regexp.MustCompile(`client-(?:certificate|key)-data: *"?([A-Za-z0-9+/=]+)`)
-
 // WithAdmin sets the credentials that AdminClient returns while the CA key is missing: the first candidate that the CA has
 // signed and that has not expired. A candidate is an administrator's kubeconfig, or a certificate and its key as PEM.
 func (s Shared) WithAdmin(now time.Time, candidates ...[]byte) Shared {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(s.CA.Cert)
 	for _, text := range candidates {
-		var decoded [][]byte
-		for _, m := range embedded.FindAllSubmatch(text, 2) {
-			part, _ := base64.StdEncoding.DecodeString(string(m[1])) // what is not PEM is rejected below
-			decoded = append(decoded, part)
-		}
-		if decoded != nil {
-			text = bytes.Join(decoded, []byte("\n"))
+		embedded := EmbeddedClient(text)
+		if embedded != nil {
+			user := slices.IndexFunc(edit.InAllEntries(text, edit.ClientCertData), func(c []byte) bool { return bytes.Equal(c, embedded) })
+			text = slices.Concat(embedded, []byte("\n"), edit.InAllEntries(text, edit.ClientKeyData)[user])
 		}
 		pair, err := tls.X509KeyPair(text, text)
 		if err != nil {
 			continue
 		}
 		groups := pair.Leaf.Subject.Organization
-		admin := decoded != nil || slices.Contains(groups, MastersGroup) || slices.Contains(groups, KubeadmAdmins)
+		admin := embedded != nil || slices.Contains(groups, MastersGroup) || slices.Contains(groups, KubeadmAdmins)
 		_, err = pair.Leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 		if admin && err == nil {
 			s.admin = Signer{Cert: PEM(pair.Leaf), Key: text}

@@ -76,7 +76,7 @@ func (t *Tree) gather(ctx context.Context, from host.Runner, paths []string, lim
 		paths = nil
 		for _, p := range added {
 			asked[p] = true
-			paths = append(append(paths, NamedIn(t.Files[p].Text)...), path.Dir(p)) // its reader must be able to get there
+			paths = append(append(paths, namedBy(p, t.Files[p].Text)...), path.Dir(p)) // its reader must be able to get there
 		}
 	}
 	t.TooLarge = lists.Set(t.TooLarge)

@@ -206,7 +206,7 @@ func (h Host) Select(paths []string) Tree {
 		} else if dir, all := strings.CutPrefix(p, WithDirs); all {
 			paths = append(paths, lists.Where(slices.Sorted(maps.Keys(h.Dirs)), func(d string) bool { return d == dir || path.Dir(d) == dir })...)
 		} else if f, isFile := h.Files[p]; isFile {
-			t.Files[p], paths = f, append(append(paths, NamedIn(f.Text)...), path.Dir(p))
+			t.Files[p], paths = f, append(append(paths, namedBy(p, f.Text)...), path.Dir(p))
 		} else if d, isDir := h.Dirs[p]; isDir {
 			t.Dirs[p] = d
 		}

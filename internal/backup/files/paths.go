@@ -23,7 +23,7 @@ var (
 
 // PathsIn returns the files and directories that a unit's flags and settings name.
 func PathsIn(u edit.Unit) []string {
-	out := pathsInFlags(u.Flags())
+	out := pathsInFlags(u.ResolvedFlags())
 	for _, p := range u.Setting("Service", "WorkingDirectory") {
 		out = append(out, paths(strings.TrimLeft(p, "-"))...)
 	}
@@ -54,6 +54,20 @@ func NamedIn(text []byte) []string {
 	}
 	return slices.DeleteFunc(paths(string(text)), func(p string) bool { return !configuration.MatchString(p) })
 }
+
+// namedBy is like NamedIn, and adds the files that a kubeconfig or a kubelet's configuration names relative to its own directory.
+func namedBy(file string, text []byte) []string {
+	named := NamedIn(text)
+	_, _ = edit.ReplaceScalars(string(text), func(keys []string, value string) string { // other formats have no such paths
+		if tlsKeys.MatchString(keys[len(keys)-1]) && value != "" && !path.IsAbs(value) {
+			named = append(named, paths(edit.Resolve(path.Dir(file), value))...)
+		}
+		return value
+	})
+	return named
+}
+
+var tlsKeys = regexp.MustCompile(`^(certificate-authority|client-(certificate|key)|(tlsCert|tlsPrivateKey|clientCA)File)$`)
 
 // IsText reports whether a file has no NUL byte.
 func IsText(b []byte) bool { return !slices.Contains(b, 0) }

@@ -40,7 +40,8 @@ func hardened(at layout.Layout) map[string]string {
 		"config kubelet": "authentication: {anonymous: {enabled: false}}\npodPidsLimit: 4096\nstreamingConnectionIdleTimeout: 4h0m0s\n" +
 			"tlsCipherSuites: [TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256]\n",
 		"argv kube-proxy": argv("kube-proxy", "--config=/c"), "config kube-proxy": "mode: nftables\n",
-		"files": files, "sums": "aa  " + at.PKI.CA.Cert + "\nbb  " + at.PKI.EtcdCA.Cert + "\n", "providers": "secretbox\nidentity\n",
+		"files": files, "sums": "aa  " + at.PKI.CA.Cert + "\nbb  " + at.PKI.EtcdCA.Cert + "\n",
+		"providers": "resources: [{providers: [secretbox: {}, identity: {}]}]",
 	}
 }
 
@@ -69,7 +70,7 @@ func TestChecks(t *testing.T) {
 		{"1.2.14", "argv kube-apiserver", "NodeRestriction", "PodSecurity", "PodSecurity"},
 		{"1.2.15", "argv kube-apiserver", "--profiling=false", "--profiling", "--profiling=true"},
 		{"1.2.17", "argv kube-apiserver", "maxage=30", "maxage=29", "29"},
-		{"1.2.28", "providers", "secretbox\nidentity", "identity\nsecretbox", "identity"},
+		{"1.2.28", "providers", "secretbox: {}, identity", "identity: {}, secretbox", "identity"},
 		{"1.4.1", "config kube-scheduler", "false", "true", "enableProfiling=true"},
 		{"2.2", "environment etcd", "true", "false", "client-cert-auth=false"},
 		{"2.7", "sums", "bb  ", "aa  ", "the cluster's CA"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
@@ -50,7 +52,7 @@ func look(ctx context.Context, h host.Host, at layout.Layout) (*seen, error) {
 	for _, c := range judged {
 		vars["FILES"] = append(vars["FILES"], definitions(at, c)...)
 	}
-	text := ""
+	text := service.Redact
 	for name, values := range vars {
 		text += fmt.Sprintf("%s='%s'\n", name, strings.Join(values, " "))
 	}
@@ -67,7 +69,7 @@ func look(ctx context.Context, h host.Host, at layout.Layout) (*seen, error) {
 
 func read(a host.Reply, at layout.Layout) (*seen, error) {
 	s := &seen{at: at, args: map[model.Component]map[string]string{}, configs: map[model.Component]map[string]any{},
-		sums: map[string]string{}, providers: strings.Fields(a.Text("providers"))}
+		sums: map[string]string{}, providers: providers(a)}
 	for line := range strings.Lines(a.Text("files")) {
 		f := strings.SplitN(strings.TrimSpace(line), " ", 3)
 		if len(f) != 3 {
@@ -109,12 +111,34 @@ func arguments(cmdline, environment string) map[string]string {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
 		out[strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(name, "ETCD_")), "_", "-")] = value
 	}
-	for _, f := range edit.ReadArguments(strings.Split(strings.TrimRight(cmdline, "\x00"), "\x00")[1:]) {
-		if out[f.Name] = f.Value; f.Bare {
-			out[f.Name] = "true"
+	argv := strings.Split(strings.TrimRight(cmdline, "\x00"), "\x00")
+	flags, types := edit.ReadArguments(argv[1:]), release.FlagTypes(path.Base(argv[0]), "")
+	for _, f := range flags {
+		if out[f.Name] = flags.One(f.Name); types[f.Name] == "stringslice" || f.Name == "feature-gates" {
+			out[f.Name] = strings.Join(flags.List(f.Name), ",")
 		}
 	}
 	return out
+}
+
+// providers returns the providers in the encryption configuration, in order.
+func providers(a host.Reply) (names []string) {
+	var config struct {
+		Resources []struct{ Providers []map[string]*struct{} }
+	}
+	if text, _ := a.Part("providers"); yaml.Unmarshal(text, &config) != nil {
+		return nil
+	}
+	for _, r := range config.Resources {
+		for _, p := range r.Providers {
+			for name, settings := range p {
+				if settings != nil {
+					names = append(names, name)
+				}
+			}
+		}
+	}
+	return names
 }
 
 // definitions returns the paths that may define a component: its systemd unit and its static pod manifest.

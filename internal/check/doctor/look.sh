@@ -14,7 +14,7 @@ frame "masquerade"
 	esac
 done
 frame "slow"; [ ! -d $AT_ETCD_DATA/member ] || logs $UNIT_ETCD 10 1000 cat | grep -c 'slow fdatasync'
-frame "token"; sed -n 's/^ *token: *"\{0,1\}\([a-z0-9]\{6\}\)\..*/\1/p' $AT_KUBELET_BOOTSTRAP 2>/dev/null
+frame "token"; sed -nE 's/^[^#]*token.?: *[^a-z0-9]?([a-z0-9]{6})\..*/\1/p' $AT_KUBELET_BOOTSTRAP 2>/dev/null
 frame "api-clients"; timeout 3 ss -Htn state established "sport = :$PORT_API_SERVER" 2>/dev/null |
 	awk '{ a = $4; sub(/:[0-9]+$/, "", a) } !seen[a]++ { print $4 }'
 frame "cni"

@@ -14,6 +14,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 )
 
@@ -45,7 +46,7 @@ func (c Cluster) searchHost(ctx context.Context, h host.Host, at layout.Layout,
 	root string) (out []Mention, notChecked []string, err error) {
 	gone := strings.Join(slices.DeleteFunc(slices.Sorted(maps.Keys(c.Gone)), func(s string) bool { return !plainName.MatchString(s) }), " ")
 	a, err := host.Inspect(ctx, h, host.Script{What: "search for stale references",
-		Text: fmt.Sprintf("GONE='%s' ROOT='%s'\n", gone, root) + at.Script(lookText)})
+		Text: fmt.Sprintf("GONE='%s' ROOT='%s'\n", gone, root) + at.Script(service.Redact+lookText)})
 	if err != nil {
 		return nil, nil, err
 	}

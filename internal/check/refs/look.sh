@@ -1,5 +1,5 @@
 # Read-only. Searches configuration files for IP addresses and for the host names in $GONE, and prints "KIND<TAB>LINE<TAB>WORD<TAB>FILE"
-# for each match. The only other content that leaves the host is certificates, and the clusters section of kubeconfigs.
+# for each match. The only other content that leaves the host is certificates, and the names and servers in kubeconfigs.
 # $ROOT: a prefix for system paths, for tests.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 # files PATH...: lists the regular files there that are small enough to be configuration files.
@@ -8,8 +8,9 @@ files() { find -L "$@" -maxdepth 3 -type f -size -1024k ! -name '.*.sw?' ! -path
 of() { k=$1; shift; files "$@" | sed "s|^|$k |"; }
 homes=$(cut -d: -f6 "$ROOT"/etc/passwd 2>/dev/null | sort -u | grep '^/.' | sed "s|^|$ROOT|;s|\$|/.kube|")
 units() { files $AT_UNITS "$ROOT/usr/lib/systemd/system/$UNIT_ETCD.service" "$ROOT/lib/systemd/system/$UNIT_ETCD.service"; }
+is_kubeconfig() { grep -qsE "^clusters:|current-context[\"']? *:" "$1"; }
 # text: filters the paths on stdin, keeping text files other than kubeconfigs.
-text() { while IFS= read -r f; do ! grep -qsI . "$f" || grep -qs '^clusters:' "$f" || printf '%s\n' "$f"; done; }
+text() { while IFS= read -r f; do ! grep -qsI . "$f" || is_kubeconfig "$f" || printf '%s\n' "$f"; done; }
 # What units read or run: environment files, and the scripts and configuration files on their command lines.
 unit_inputs() {
 	units | while IFS= read -r f; do sed -e :a -e '/\\$/{N;s/\\\n/ /;ba' -e '}' "$f"; done | grep -E '^ *(EnvironmentFile|Exec[A-Za-z]*) *=' |
@@ -29,7 +30,7 @@ pod_inputs() {
 }
 kubeadm_files() {
 	find -L $AT_KUBERNETES "$ROOT"/root -maxdepth 1 -type f -size -1024k ! -name '.*' ! -name '*~' 2>/dev/null | head -n 200 |
-		while IFS= read -r f; do ! grep -qsIE '^apiVersion: *"?kubeadm\.k8s\.io/' "$f" || echo "kubeadm $f"; done
+		while IFS= read -r f; do ! grep -qsIE '(^|[{,] *|")apiVersion"?: *.?kubeadm\.k8s\.io/' "$f" || echo "kubeadm $f"; done
 }
 words() {
 	of balancer $AT_FRONT_DOOR_CONFIG $AT_BALANCER_CONFIG "$ROOT"/etc/nginx "$ROOT"/etc/haproxy "$ROOT"/etc/keepalived
@@ -71,12 +72,11 @@ words | head -n 3000 | gone=$GONE awk '
 		}
 		close(file)
 	}'
-# Print only the clusters section of a kubeconfig, so that credentials stay on the host.
 files $AT_KUBERNETES/*.conf $AT_KUBERNETES/*.kubeconfig $AT_KUBELET_CONF $AT_KUBE_PROXY_CONF $AT_SCHEDULER_CONF $AT_CONTROLLER_MANAGER_CONF $homes | sort -u | head -n 100 |
 	while IFS= read -r f; do
-		grep -qs '^clusters:' "$f" || continue
+		is_kubeconfig "$f" || continue
 		frame "kubeconfig $f"
-		awk '/^[A-Za-z]/ { on = ($0 ~ /^clusters:/) } on { if (++n > 400) exit; print }' "$f"
+		redacted "$f" 'server|certificate-authority-data'
 	done
 files $AT_PKI | grep -E '\.(crt|pem)$' | sort -u | head -n 50 | while IFS= read -r f; do
 	grep -qs -- '-BEGIN CERTIFICATE-' "$f" || continue

@@ -7,7 +7,9 @@ import (
 	"regexp"
 	"strings"
 
-	"k8s.io/client-go/tools/clientcmd"
+	"sigs.k8s.io/yaml"
+
+	"quorate.dev/quorate/internal/node/edit"
 )
 
 // plainName matches names that are safe to put in a script without escaping.
@@ -64,16 +66,15 @@ func cut(s string) (name, port string) {
 
 // servers returns the servers of a kubeconfig's clusters, except for those that embed a different cluster's CA.
 func (c Cluster) servers(text []byte, at Mention) (out []Mention, err error) {
-	config, err := clientcmd.Load(text)
-	if err != nil {
+	if _, err := yaml.YAMLToJSON(text); err != nil {
 		return nil, err
 	}
-	for _, cluster := range config.Clusters {
-		data := cluster.CertificateAuthorityData
+	servers := edit.InAllEntries(text, edit.Server)
+	for i, data := range edit.InAllEntries(text, edit.CAData) {
 		if len(data) > 0 && c.CA != nil && !sameCA(data, c.CA) {
 			continue
 		}
-		u, err := url.Parse(cluster.Server)
+		u, err := url.Parse(string(servers[i]))
 		if err != nil || u.Hostname() == "" {
 			continue
 		}

@@ -59,9 +59,15 @@ func (f Flags) One(name string) string {
 	return ""
 }
 
+// lastWins reports whether each occurrence of a list flag replaces the one before, as with etcd's lists of URLs and members.
+func lastWins(name string) bool { return name == "initial-cluster" || strings.HasSuffix(name, "-urls") }
+
 // List returns the items of a list flag, which may be comma-separated, repeated, or both.
 func (f Flags) List(name string) (out []string) {
 	for _, value := range f.Get(name) {
+		if lastWins(name) {
+			out = nil
+		}
 		if value != "" {
 			out = append(out, strings.Split(value, ",")...)
 		}
@@ -98,14 +104,17 @@ func (f Flags) without(name string) map[string][]string {
 	return out
 }
 
-// ReadArguments parses the arguments of a process, without the binary.
+// ReadArguments parses the arguments of a process, without the binary. Underscores in names become dashes, as in the components.
 func ReadArguments(words []string) Flags {
-	flags, _ := readFlags(words)
+	flags, _ := SplitArguments(words)
+	for i, f := range flags {
+		flags[i].Name = strings.ReplaceAll(f.Name, "_", "-")
+	}
 	return flags
 }
 
-// readFlags parses the words after the binary. other holds the words that are not flags.
-func readFlags(words []string) (out Flags, other []string) {
+// SplitArguments parses the words after the binary, and keeps the spelling of names. other holds the words that are not flags.
+func SplitArguments(words []string) (out Flags, other []string) {
 	for i := 0; i < len(words); i++ {
 		w := words[i]
 		name := strings.TrimPrefix(strings.TrimPrefix(w, "-"), "-")
@@ -179,7 +188,7 @@ func listValues(flags Flags, name string, items []string) []string {
 		return found
 	case len(items) == 0:
 		return nil
-	case len(found) > 1 && len(flags.List(name)) == len(found):
+	case len(found) > 1 && len(flags.List(name)) == len(found) && !lastWins(name):
 		return items
 	}
 	return []string{strings.Join(items, ",")}

@@ -47,7 +47,7 @@ func ReadKubeconfig(text string) (Kubeconfig, error) {
 	if err != nil {
 		return Kubeconfig{}, err
 	}
-	if kind := d.find("kind"); kind == nil || kind.Value != "Config" {
+	if kind := d.find("kind"); kind != nil && kind.Value != "Config" {
 		return Kubeconfig{}, fmt.Errorf("it is not a kubeconfig: its kind is not Config")
 	}
 	current := ""
@@ -98,24 +98,21 @@ func (k Kubeconfig) path(f Field) []string {
 // Set changes a field, which must exist. Only the TLS server name is added if it is missing.
 func (k Kubeconfig) Set(f Field, to string) (Kubeconfig, error) {
 	path := k.path(f)
-	parent := path[:len(path)-1]
-	preceding := "none"
-	if f == TLSServerName {
-		preceding = Server.String()
+	if k.doc.find(path...) != nil {
+		d, err := k.doc.set(path, to)
+		return Kubeconfig{doc: d, in: k.in}, err
 	}
-	if n := k.doc.find(parent...); k.doc.find(path...) == nil && preceding == "none" || n == nil {
+	parent := path[:len(path)-1]
+	preceding := Server.String()
+	if f != TLSServerName {
 		return Kubeconfig{}, fmt.Errorf("the kubeconfig has no %s in %s", f, strings.Join(parent, "."))
 	}
-	edits, err := k.doc.setKey(k.doc.find(parent...), f.String(), preceding, to)
+	edits, err := k.doc.insertKey(k.doc.find(parent...), f.String(), preceding, to)
 	if err != nil {
 		return Kubeconfig{}, fmt.Errorf("%s: %w", f, err)
 	}
 	d, err := k.doc.edited(edits, func(root *yaml.Node) {
 		in := document{root: root}.find(parent...)
-		if n := yamlnode.Value(in, f.String()); n != nil {
-			n.Value = to
-			return
-		}
 		for i := 0; i < len(in.Content); i += 2 {
 			if in.Content[i].Value == preceding {
 				in.Content = slices.Insert(in.Content, i+2, &yaml.Node{Kind: yaml.ScalarNode, Value: f.String()},

@@ -47,7 +47,7 @@ func ReadPod(text string) (Pod, error) {
 	}
 	for _, key := range []string{"command", "args"} {
 		list := d.find(append(slices.Clone(container), key)...)
-		if list == nil {
+		if list == nil || list.ShortTag() == "!!null" {
 			continue
 		}
 		if list.Kind != yaml.SequenceNode {
@@ -64,7 +64,7 @@ func ReadPod(text string) (Pod, error) {
 	if len(words) > 0 && !strings.HasPrefix(words[0], "-") {
 		p.binary, words, p.words = words[:1], words[1:], p.words[1:]
 	}
-	p.flags, p.other = readFlags(words)
+	p.flags, p.other = SplitArguments(words)
 	return p, nil
 }
 
@@ -87,18 +87,12 @@ func (p Pod) SetImage(image string) (Pod, error) {
 
 // SetScalar changes the value at a path, which must exist.
 func (p Pod) SetScalar(value string, path ...string) (Pod, error) {
-	where := strings.Join(path, ".")
-	n := p.doc.find(path...)
-	if n == nil {
-		return Pod{}, fmt.Errorf("the manifest has no %s", where)
+	if p.doc.find(path...) == nil {
+		return Pod{}, fmt.Errorf("the manifest has no %s", strings.Join(path, "."))
 	}
-	edits, err := p.doc.setScalar(n, value)
+	d, err := p.doc.set(path, value)
 	if err != nil {
-		return Pod{}, fmt.Errorf("%s: %w", where, err)
-	}
-	d, err := p.doc.edited(edits, func(root *yaml.Node) { (document{root: root}).find(path...).Value = value })
-	if err != nil {
-		return Pod{}, fmt.Errorf("%s: %w", where, err)
+		return Pod{}, err
 	}
 	return ReadPod(d.text)
 }
@@ -106,6 +100,14 @@ func (p Pod) SetScalar(value string, path ...string) (Pod, error) {
 // Set gives a flag these values, one per occurrence. With no values, it removes the flag.
 func (p Pod) Set(name string, values ...string) (Pod, error) {
 	edits, err := setFlag(p, p.flags, name, values)
+	if errors.Is(err, errScalar) {
+		if p.doc, err = p.doc.reformatted(); err == nil {
+			p, err = ReadPod(p.doc.text)
+		}
+		if err == nil {
+			edits, err = setFlag(p, p.flags, name, values)
+		}
+	}
 	if err != nil || len(edits) == 0 {
 		return p, err
 	}

@@ -140,7 +140,7 @@ func (u *Unit) readCommand() error {
 		}
 		u.args = append(u.args, more...)
 	}
-	u.flags, u.other = readFlags(u.Words())
+	u.flags, u.other = SplitArguments(u.Words())
 	u.addEnvironmentFlags()
 	return nil
 }

@@ -17,7 +17,9 @@ import (
 // document is a YAML or JSON document whose scalars are edited in place.
 type document struct {
 	text string
-	root *yaml.Node
+	root *yaml.Node // with its aliases expanded
+
+	head, foot string // the comments around it
 }
 
 func readDocument(text string) (document, error) {
@@ -26,13 +28,20 @@ func readDocument(text string) (document, error) {
 	if err := d.Decode(&n); err != nil {
 		return document{}, fmt.Errorf("it is not valid YAML: %w", err)
 	}
-	if d.Decode(new(yaml.Node)) == nil {
-		return document{}, errors.New("it has several documents; expected one")
+	for next := new(yaml.Node); d.Decode(next) == nil; {
+		if len(next.Content) > 0 && next.Content[0].ShortTag() != "!!null" {
+			return document{}, errors.New("it has several documents; expected one")
+		}
 	}
 	if n.Kind != yaml.DocumentNode || len(n.Content) != 1 || n.Content[0].Kind != yaml.MappingNode {
 		return document{}, errors.New("expected a mapping")
 	}
-	return document{text: text, root: n.Content[0]}, nil
+	budget := maxNodes
+	root := expanded(n.Content[0], "", &budget)
+	if budget < 0 {
+		return document{}, errors.New("it is too large, or an anchor contains itself")
+	}
+	return document{text: text, root: root, head: n.HeadComment, foot: n.FootComment}, nil
 }
 
 // find follows a path of keys and list indexes.
@@ -54,7 +63,7 @@ func (d document) find(path ...string) *yaml.Node {
 
 // scalar returns the value at a path, or "".
 func (d document) scalar(path ...string) string {
-	if n := d.find(path...); n != nil && n.Kind == yaml.ScalarNode {
+	if n := d.find(path...); n != nil && n.Kind == yaml.ScalarNode && n.ShortTag() != "!!null" {
 		return n.Value
 	}
 	return ""
@@ -62,7 +71,7 @@ func (d document) scalar(path ...string) string {
 
 // offset returns the byte offset of a node. The parser's columns count characters, not bytes.
 func (d document) offset(n *yaml.Node) int {
-	at := 0
+	at := len(d.text) - len(strings.TrimPrefix(d.text, byteOrderMark))
 	for range n.Line - 1 {
 		i := strings.IndexByte(d.text[at:], '\n')
 		if i < 0 {
@@ -178,8 +187,10 @@ func (d document) removeItem(list *yaml.Node, i int) ([]edit, error) {
 	case i > 0:
 		_, before, err := d.span(list.Content[i-1])
 		return []edit{{0, before, to, ""}}, err
+	case len(list.Content) > 1:
+		to, _, err = d.span(list.Content[1])
 	}
-	return nil, errors.New("it is the first item of an inline list. Remove it manually")
+	return []edit{{0, from, to, ""}}, err
 }
 
 // insertItem adds an item after another in a sequence, in the same style.
@@ -203,11 +214,8 @@ func (d document) insertItem(list *yaml.Node, preceding int, value string) ([]ed
 	return []edit{{0, end, end, "\n" + d.text[start:from] + item}}, nil
 }
 
-// setKey sets a mapping's key to a scalar. A missing key is inserted after another.
-func (d document) setKey(in *yaml.Node, key, preceding, to string) ([]edit, error) {
-	if n := yamlnode.Value(in, key); n != nil {
-		return d.setScalar(n, to)
-	}
+// insertKey adds a key with a scalar to a mapping, after another key.
+func (d document) insertKey(in *yaml.Node, key, preceding, to string) ([]edit, error) {
 	n := yamlnode.Value(in, preceding)
 	if n == nil {
 		return nil, fmt.Errorf("there is neither %s nor %s", key, preceding)

@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"strings"
 
 	"quorate.dev/quorate/internal/node/host"
 )
@@ -67,8 +68,15 @@ func (k AdoptedPods) Apply(s Service, c Change) string {
 // compared keeps only the flags that the cluster file sets, and the image's version.
 func (AdoptedPods) compared(want Made, c manifest) manifest {
 	named := manifest{image: cmp.Or(ImageVersion(c.image), ImageVersion(want.Image)), flags: map[string]string{}}
-	for name := range want.Flags {
-		if value, set := c.flags[name]; set {
+	for name, wanted := range want.Flags {
+		value, set := c.flags[name]
+		if !set {
+			value, set = c.flags[strings.ReplaceAll(name, "-", "_")]
+		}
+		if value == "" && wanted == "true" { // a boolean flag needs no value
+			value = wanted
+		}
+		if set {
 			named.flags[name] = value
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/edit"
 )
 
 // Made is the desired state of a static pod whose manifest kubeadm generates. Only the image, the flags and the user's additions are
@@ -87,8 +88,15 @@ func (s Service) comparedFlags(flags map[string]string) map[string]string {
 // flagsOf parses a command line. The values of a repeated flag are joined as by Repeated.
 func flagsOf(argv []string) map[string]string {
 	out := map[string]string{}
-	for _, word := range argv[min(1, len(argv)):] {
-		name, value, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
+	if len(argv) > 0 && !strings.HasPrefix(argv[0], "-") { // a container may leave the binary to its image
+		argv = argv[1:]
+	}
+	flags, other := edit.SplitArguments(argv)
+	for _, word := range other {
+		out[word] = "" // a stray word is drift too
+	}
+	for _, f := range flags {
+		name, value := f.Name, f.Value
 		if before, again := out[name]; again {
 			value = before + between + value
 		}

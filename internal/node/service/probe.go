@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/util/plain"
 )
 
@@ -29,15 +30,15 @@ var OverridesScript string
 var readStamps string
 
 // Flags returns the values of a flag in the processes that ProbeScript found. The script prints only --etcd-servers and
-// --etcd-servers-overrides.
-func Flags(frames map[string]string, name string) (values []string) {
+// --etcd-servers-overrides, and the URLs that may be their values.
+func Flags(frames map[string]string, name string) []string {
+	var words []string
 	for l := range strings.Lines(frames["stamps"]) {
-		file, flag, _ := strings.Cut(strings.TrimSuffix(l, "\n"), ":")
-		if value, ok := strings.CutPrefix(flag, name+"="); ok && strings.HasSuffix(file, "/cmdline") {
-			values = append(values, value)
+		if file, word, _ := strings.Cut(strings.TrimSuffix(l, "\n"), ":"); strings.HasSuffix(file, "/cmdline") {
+			words = append(words, word)
 		}
 	}
-	return values
+	return edit.ReadArguments(words).Get(strings.TrimPrefix(name, "--"))
 }
 
 // Watch describes how to probe the state of a component. It is the same on every host.

@@ -13,7 +13,6 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/utils/ptr"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
@@ -79,23 +78,13 @@ func connect(ctx context.Context, h host.Host, seen Seen) (*kubeapi.Client, erro
 		if _, there := seen.Certs[file]; !there {
 			continue
 		}
-		text, err := h.ReadFile(ctx, file)
+		ca, cert, key, err := kubeconfig.Credentials(ctx, h, file)
 		if err != nil {
-			return nil, err
-		}
-		conf, err := clientcmd.Load(text)
-		if err != nil {
-			return nil, host.Errorf(h.Name(), "read %s: %w", file, err)
-		}
-		cluster, user, whole := kubeconfig.Current(conf)
-		if !whole {
-			why = fmt.Errorf("%s has no complete context", file)
+			why = err
 			continue
 		}
 		// The server's certificate may lack that address, but always has this name.
-		c, err := kubeapi.Connect(h, net.JoinHostPort(address, port), "kubernetes",
-			kubeapi.Credentials{CA: cluster.CertificateAuthorityData,
-				Cert: user.ClientCertificateData, Key: user.ClientKeyData})
+		c, err := kubeapi.Connect(h, net.JoinHostPort(address, port), "kubernetes", kubeapi.Credentials{CA: ca, Cert: cert, Key: key})
 		if err == nil {
 			_, err = c.Rest.Get().AbsPath("/version").Do(ctx).Raw()
 		}

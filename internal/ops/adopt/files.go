@@ -13,6 +13,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 	"quorate.dev/quorate/internal/util/lists"
@@ -124,7 +125,7 @@ func (s *Seen) readKubeletFiles(ctx context.Context, h host.Host) error {
 	s.Server, _ = kubeconfig.Server([]byte(files[own])) // a host that is not a node has none
 	s.Kubelet, s.KubeletErr = effectiveKubelet(layers, s.flags("kubelet"))
 	dir, _ := s.Kubelet["staticPodPath"].(string)
-	s.ManifestDir = path.Clean(cmp.Or(dir, at.Kubelet.Manifests))
+	s.ManifestDir = path.Clean(cmp.Or(edit.Resolve(path.Dir(config), dir), at.Kubelet.Manifests))
 	return nil
 }
 

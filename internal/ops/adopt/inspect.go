@@ -87,7 +87,7 @@ func (p Process) Flags() map[string][]string {
 // flagsOf parses --name=value and --name value.
 func flagsOf(argv []string) map[string][]string {
 	out := map[string][]string{}
-	for _, f := range edit.ReadArguments(argv[min(1, len(argv)):]) {
+	for _, f := range edit.ReadArguments(argv) {
 		if f.Bare {
 			f.Value = "true"
 		}

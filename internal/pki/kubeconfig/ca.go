@@ -1,23 +1,21 @@
 package kubeconfig
 
 import (
-	"encoding/base64"
-	"regexp"
+	"bytes"
+
+	"quorate.dev/quorate/internal/node/edit"
 )
 
-var caData = regexp.MustCompile(`(certificate-authority-data"?:[ \t]*["']?)([A-Za-z0-9+/=]+)`)
-
-// UpdateCAs passes each embedded CA bundle through update, which reports whether it changed it. Every other byte is preserved.
+// UpdateCAs passes each embedded CA bundle through update, which reports whether it changed it. Invalid YAML is left alone.
 func UpdateCAs(text []byte, update func([]byte) ([]byte, bool)) (updated []byte, changed bool) {
-	updated = caData.ReplaceAllFunc(text, func(field []byte) []byte {
-		m := caData.FindSubmatch(field)
-		old, _ := base64.StdEncoding.DecodeString(string(m[2])) // what cannot be decoded is no CA that update knows
-		bundle, differs := update(old)
-		if !differs {
-			return field
+	updated, err := edit.ReplaceData(text, edit.CAData, func(old []byte) []byte {
+		if bundle, differs := update(old); differs {
+			return bundle
 		}
-		changed = true
-		return []byte(string(m[1]) + base64.StdEncoding.EncodeToString(bundle))
+		return old
 	})
-	return updated, changed
+	if err != nil {
+		return text, false
+	}
+	return updated, !bytes.Equal(updated, text)
 }

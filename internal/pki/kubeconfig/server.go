@@ -2,13 +2,12 @@ package kubeconfig
 
 import (
 	"errors"
-	"regexp"
 
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/clientcmd/api"
-)
 
-var serverLine = regexp.MustCompile(`(?m)^([ \t-]*server:[ \t]*)[^\r\n]*$`)
+	"quorate.dev/quorate/internal/node/edit"
+)
 
 // Current returns the cluster and user of the current context, and whether both exist.
 func Current(c *api.Config) (cluster *api.Cluster, user *api.AuthInfo, whole bool) {
@@ -35,14 +34,10 @@ func Server(text []byte) (string, error) {
 	return "", errors.New("it has no current context; set one with kubectl config use-context")
 }
 
-// SetServer changes the server in a single-cluster kubeconfig, and preserves every other byte.
+// SetServer changes the server that Server returns.
 func SetServer(text []byte, server string) ([]byte, error) {
-	if n := len(serverLine.FindAllIndex(text, -1)); n != 1 {
-		return nil, errors.New(`it does not have exactly one "server:" line; change the server in it manually`)
+	if _, err := Server(text); err != nil {
+		return nil, err
 	}
-	out := serverLine.ReplaceAll(text, []byte("${1}"+server))
-	if now, err := Server(out); err != nil || now != server {
-		return nil, errors.New("its server cannot be changed without affecting something else; change it manually")
-	}
-	return out, nil
+	return edit.SetInUse(text, edit.Server, server)
 }

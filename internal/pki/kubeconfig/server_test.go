@@ -35,7 +35,11 @@ func TestSetServer(t *testing.T) {
 		t.Errorf("it leads to %q, %v", server, err)
 	}
 	two := strings.Replace(admin, "contexts:", "- cluster:\n    server: https://10.9.9.8:6443\n  name: other\ncontexts:", 1)
-	for name, text := range map[string]string{"two clusters": two, "no server": "kind: Config\n", "no YAML": "server: [\n"} {
+	if got, err := SetServer([]byte(two), "https://x:1"); err != nil || string(got) != strings.Replace(two, "10.0.0.11:6443", "x:1", 1) {
+		t.Errorf("two clusters: %v\n%s", err, got)
+	}
+	two = strings.Replace(two, "current-context:", "#", 1)
+	for name, text := range map[string]string{"two clusters, no context": two, "no server": "kind: Config\n", "no YAML": "server: [\n"} {
 		if got, err := SetServer([]byte(text), "https://x:1"); err == nil {
 			t.Errorf("%s: no error; it is\n%s", name, got)
 		}

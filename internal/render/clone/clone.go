@@ -99,7 +99,18 @@ func Readdressed(text, old, with string) string {
 var itself = regexp.MustCompile(`(?mi)^.*(address(es)?|hostnameOverride)["']? *[:=].*$`)
 
 // document returns a component's configuration file for the new host.
-func (p Pair) document(text string) string { return itself.ReplaceAllStringFunc(text, p.renamed) }
+func (p Pair) document(text string) string {
+	out, err := edit.ReplaceScalars(text, func(keys []string, value string) string {
+		if itself.MatchString(strings.Join(keys, ":") + ":") {
+			return p.renamed(value)
+		}
+		return value
+	})
+	if err != nil { // such as containerd's TOML
+		return itself.ReplaceAllStringFunc(text, p.renamed)
+	}
+	return out
+}
 
 const node = "system:node:" // the prefix of a kubelet's user name
 

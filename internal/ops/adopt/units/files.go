@@ -2,9 +2,12 @@ package units
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
+
+	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/lb/lint"
 	"quorate.dev/quorate/internal/node/edit"
@@ -54,12 +57,9 @@ func (h *Host) readFiles(a host.Reply) {
 		case "conf":
 			h.Confs = append(h.Confs, readKubeconfig(p, string(body)))
 		case "kubelet":
-			for l := range strings.Lines(string(body)) {
-				if at, is := strings.CutPrefix(strings.TrimSpace(l), "tlsCertFile "); is {
-					h.kubelet[0] = at
-				} else if at, is := strings.CutPrefix(strings.TrimSpace(l), "tlsPrivateKeyFile "); is {
-					h.kubelet[1] = at
-				}
+			var config struct{ TLSCertFile, TLSPrivateKeyFile string }
+			if yaml.Unmarshal(body, &config) == nil {
+				h.kubelet = [2]string{edit.Resolve(path.Dir(p), config.TLSCertFile), edit.Resolve(path.Dir(p), config.TLSPrivateKeyFile)}
 			}
 		case "balancer":
 			h.Balancers = append(h.Balancers, h.balancer(p, string(body)))

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/client-go/tools/clientcmd"
-
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
@@ -166,38 +164,18 @@ func nodesOf(ctx context.Context, h host.Host, seen Host) (nodes []kubeapi.NodeS
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	text, err := h.ReadFile(ctx, file)
+	ca, cert, key, err := kubeconfig.Credentials(ctx, h, file)
 	if err != nil {
 		return nil, "", err
 	}
-	conf, err := clientcmd.Load(text)
-	if err != nil {
-		return nil, "", fmt.Errorf("read %s: %w", file, err)
-	}
-	cluster, user, whole := kubeconfig.Current(conf)
-	if !whole {
-		return nil, "", fmt.Errorf("%s has no complete context", file)
-	}
-	for _, f := range []struct {
-		data *[]byte
-		path string
-	}{{&cluster.CertificateAuthorityData, cluster.CertificateAuthority}, {&user.ClientCertificateData, user.ClientCertificate},
-		{&user.ClientKeyData, user.ClientKey}} {
-		if len(*f.data) == 0 && f.path != "" {
-			if *f.data, err = h.ReadFile(ctx, f.path); err != nil {
-				return nil, "", err
-			}
-		}
-	}
-	if len(user.ClientCertificateData) == 0 {
+	if len(cert) == 0 {
 		return nil, "", errNoCredentials
 	}
 	bind, port := seen.flag("kube-apiserver", "bind-address"), cmp.Or(seen.flag("kube-apiserver", "secure-port"), "6443")
 	if ip := net.ParseIP(bind); ip == nil || ip.IsUnspecified() {
 		bind = layout.Loopback
 	}
-	client, err := kubeapi.Connect(h, net.JoinHostPort(bind, port), "kubernetes", kubeapi.Credentials{CA: cluster.CertificateAuthorityData,
-		Cert: user.ClientCertificateData, Key: user.ClientKeyData})
+	client, err := kubeapi.Connect(h, net.JoinHostPort(bind, port), "kubernetes", kubeapi.Credentials{CA: ca, Cert: cert, Key: key})
 	if err != nil {
 		return nil, "", err
 	}

@@ -78,11 +78,11 @@ func (h Host) apiServer(g *Findings) {
 		g.add(h.Name, ca+" is the client CA of both the API server and etcd",
 			"every certificate that it has issued, even a kubelet's or a user's, grants access to etcd and bypasses authorization")
 	}
-	if ca != "" && ca == s.flags.One("requestheader-client-ca-file") && s.flags.One("requestheader-allowed-names") == "" {
+	if ca != "" && ca == s.flags.One("requestheader-client-ca-file") && len(s.flags.List("requestheader-allowed-names")) == 0 {
 		g.add(h.Name, ca+" is also the CA of the aggregation layer, and no client names are required",
 			"every client certificate can impersonate any user: set --requestheader-allowed-names")
 	}
-	if s.flags.One("service-account-key-file") == ca && ca != "" {
+	if h.publicKey == ca && ca != "" {
 		g.add(h.Name, "service account tokens are signed with the key of "+ca,
 			"rotating the CA invalidates all tokens, and the key must stay on every control plane node")
 	}

@@ -38,6 +38,7 @@ type Host struct {
 	Balancers []Balancer    `json:"loadBalancers"`
 	Keys      []Key         `json:"privateKeys"`
 	kubelet   [2]string     // the serving certificate and key paths in the kubelet's configuration
+	publicKey string        // the file that has the public key for new service account tokens
 	otherEtcd []string      // the etcd units that are not the cluster's member, and are left out of Services
 	docker    bool          // the kubelet uses dockershim
 	addresses []string
@@ -135,11 +136,14 @@ func Inspect(ctx context.Context, h host.Host) Host {
 	out.readUnits(a)
 	out.dropOtherEtcds()
 	want := out.wanted(strings.Fields(a.Text("homes")))
-	if a, err = ask("inspect the files", want.assignments()+filesScript); err != nil {
+	if a, err = ask("inspect the files", want.assignments()+service.Redact+filesScript); err != nil {
 		out.Problem = host.Reason(err, h.Name())
 		return out
 	}
 	out.readFiles(a)
+	if out.publicKey, err = out.findPublicKey(ctx, h); err != nil {
+		out.Problem = host.Reason(err, h.Name())
+	}
 	return out
 }
 
@@ -187,7 +191,7 @@ func readService(a host.Reply, component, unit, program string, argv []string) S
 		s.Problem = err.Error()
 		return s
 	}
-	s.take(u.Flags())
+	s.take(u.ResolvedFlags())
 	if component != "nginx" && len(argv) > 0 && path.Base(argv[0]) == path.Base(u.Binary()) { // nginx overwrites its arguments
 		s.Changed = !edit.ReadArguments(argv[1:]).Equal(edit.ReadArguments(u.Words()))
 	}

@@ -31,10 +31,8 @@ func (h Host) at() (paths, ports, units map[string]string) {
 		return paths, ports, units
 	}
 	api := func(name string) string { return h.flag("kube-apiserver", name) }
-	// In old clusters, only the controller manager signs tokens.
-	signingKey := cmp.Or(api("service-account-signing-key-file"), h.flag("kube-controller-manager", "service-account-private-key-file"))
 	for key, to := range map[string]string{"ca": api("client-ca-file"), "etcdCA": h.flag("etcd", "trusted-ca-file"),
-		"serviceAccountKey": signingKey, "serviceAccountPublicKey": cmp.Or(api("service-account-key-file"), api("tls-private-key-file")),
+		"serviceAccountKey": h.signingKey(), "serviceAccountPublicKey": h.publicKey,
 		"etcdClient": api("etcd-certfile"), "etcdClientKey": api("etcd-keyfile"),
 		"apiClient":    cmp.Or(api("kubelet-client-certificate"), api("tls-cert-file")),
 		"apiClientKey": cmp.Or(api("kubelet-client-key"), api("tls-private-key-file")),

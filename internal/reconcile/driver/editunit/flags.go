@@ -54,7 +54,7 @@ func withFlags(ctx context.Context, e remote.Env, r change.Request, v model.Comp
 		return withInitialCluster(ctx, e, r, u)
 	case model.ControllerManager:
 		ca, in := e.Goal.Layout.PKI.CA, e.Goal.Host(e.ID()).Inputs
-		if is := path.Clean(u.Flags().One(component.SigningFlag)); in.CARotated && (is == ca.Cert || is == ca.Key) {
+		if is := path.Clean(u.ResolvedFlags().One(component.SigningFlag)); in.CARotated && (is == ca.Cert || is == ca.Key) {
 			return u.Set(component.SigningFlag, in.SigningCert())
 		}
 	}

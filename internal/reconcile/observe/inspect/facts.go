@@ -161,7 +161,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	f.EtcdServers, f.Backends = etcdServers(service.Flags(frames, "--etcd-servers")), Backends(frames["backends"], at.APIServer.Port)
 	f.Balancer = readBalancer(frames["balancer"], frames["ways"], f.Sums[at.Balancer.Config])
 	f.haproxy(frames)
-	f.Server, f.Resolved, f.ProxyResolves = line("server"), resolved(frames["resolved"]), line("proxy-resolves")
+	f.readServer(frames)
 	f.Images, f.ImagesErr = Lines(frames["images"]), line("imageless")
 	for _, name := range []string{"admin.conf", "super-admin.conf", "api-client"} {
 		if text := frames["admin "+name]; text != "" {

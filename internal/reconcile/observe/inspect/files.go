@@ -2,10 +2,13 @@ package inspect
 
 import (
 	"bytes"
-	"encoding/base64"
+	"cmp"
+	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 )
@@ -17,34 +20,64 @@ func (f *Facts) takeFiles(answer host.Reply) map[string]string {
 	for _, name := range answer.Names() {
 		body, _ := answer.Part(name)
 		if path, ok := strings.CutPrefix(name, "conf "); ok {
-			f.Files[path] = confCert(string(body))
+			f.Files[path] = confCert(path, body)
 		} else if path, ok := strings.CutPrefix(name, "personal "); ok {
-			f.Personal[path] = confCert(string(body))
+			f.Personal[path] = clientCerts(body)
 		} else if path, ok := strings.CutPrefix(name, "trusts "); ok {
-			f.Trusted[path] = confCert(string(body))
+			f.Trusted[path] = trustedCAs(body)
 		} else if path, ok := strings.CutPrefix(name, "file "); ok {
 			f.Files[path] = slices.Concat(bytes.TrimRight(body, "\n"), []byte("\n"))
 		} else {
 			frames[name] = strings.TrimSuffix(string(body), "\n")
 		}
 	}
-	f.KubeletEmbedded, f.KubeletServing = confCert(frames["embedded"]), []byte(frames["serving"])
+	f.KubeletEmbedded, f.KubeletServing = currentClient([]byte(frames["embedded"])), []byte(frames["serving"])
 	return frames
 }
 
-// confCert converts the lines read from a kubeconfig into its certificate, followed by a line "# server URL".
-func confCert(lines string) (out []byte) {
-	servers := ""
-	for l := range strings.Lines(lines) {
-		key, value, _ := strings.Cut(strings.TrimSpace(l), ":")
-		value = strings.TrimSpace(value)
-		if key == "server" {
-			servers += "# server " + value + "\n"
-		} else if cert, err := base64.StdEncoding.DecodeString(value); err == nil && pki.OfKubernetes(cert) && !pki.OfKubernetes(out) {
-			out = append(cert, out...) // before the users that someone has added
-		} else if err == nil {
-			out = append(out, cert...)
-		}
+// confCert converts a kubeconfig into its certificate, followed by a line "# server URL".
+func confCert(path string, kubeconfig []byte) []byte {
+	cert := currentClient(kubeconfig)
+	if strings.HasSuffix(path, "admin.conf") { // someone may have added a user, and switched to it
+		cert = clientCerts(kubeconfig)
 	}
-	return slices.Concat(bytes.TrimRight(append(out, servers...), "\n"), []byte("\n"))
+	if server := edit.InUse(kubeconfig, edit.Server); server != nil {
+		return joinLines(cert, append([]byte("# server "), server...))
+	}
+	return cert
+}
+
+func currentClient(kubeconfig []byte) []byte {
+	return joinLines(edit.InUse(kubeconfig, edit.ClientCertData))
+}
+
+// clientCerts returns the certificates of all users, starting with the one that quorate renews.
+func clientCerts(kubeconfig []byte) []byte {
+	own := pki.EmbeddedClient(kubeconfig)
+	others := slices.DeleteFunc(edit.InAllEntries(kubeconfig, edit.ClientCertData), func(c []byte) bool { return bytes.Equal(c, own) })
+	return joinLines(own, joinLines(others...))
+}
+
+func trustedCAs(kubeconfig []byte) []byte {
+	return joinLines(edit.InAllEntries(kubeconfig, edit.CAData)...)
+}
+
+// joinLines joins texts so that each starts on a new line. The result always ends with one newline.
+func joinLines(texts ...[]byte) (out []byte) {
+	for _, text := range texts {
+		out = append(out, wholeLines(strings.TrimRight(string(text), "\n"))...)
+	}
+	return append(bytes.TrimRight(out, "\n"), '\n')
+}
+
+// anyServer finds the server in a kubeconfig that is no longer valid, since a running kubelet still uses it.
+var anyServer = regexp.MustCompile(`https?://[^\s"',}]+`)
+
+// readServer reads the kubelet's server, and the addresses that the kubelet and kube-proxy get for the names that they use.
+func (f *Facts) readServer(frames map[string]string) {
+	f.Server = cmp.Or(string(edit.InUse([]byte(frames["server"]), edit.Server)), anyServer.FindString(frames["server"]))
+	if u, err := url.Parse(f.Server); err == nil {
+		f.Resolved = resolved(frames["resolved "+u.Hostname()])
+	}
+	f.ProxyResolves = first(Lines(frames["proxy-resolves"]))
 }

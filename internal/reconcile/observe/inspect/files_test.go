@@ -2,12 +2,14 @@ package inspect
 
 import (
 	"encoding/base64"
+	"fmt"
 	"os"
 	"os/exec"
 	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -22,7 +24,7 @@ func TestCertificatesInKubeconfigs(t *testing.T) {
 		testenv.WriteFile(t, dir+"/"+name, text, 0o600)
 	}
 	conf, frames := dir+"/kubelet.conf", host.NewFrames()
-	cmd := exec.Command("sh", "-c", frames.Shell()+probeText[strings.Index(probeText, "# Expiry dates"):])
+	cmd := exec.Command("sh", "-c", frames.Shell()+service.Redact+probeText[strings.Index(probeText, "# Expiry dates"):])
 	cmd.Env = append(os.Environ(), "AT_CONF="+dir, "AT_KUBELET_CONF="+conf, "PEMS="+conf+":"+conf, "AT_KUBELET_CLIENT="+dir+"/client.pem",
 		"AT_CA_KEY="+conf)
 	out := testenv.Output(t, cmd)
@@ -35,5 +37,37 @@ func TestCertificatesInKubeconfigs(t *testing.T) {
 	if string(f.Trusted[conf]) != "the CA\n" || string(f.KubeletEmbedded) != "the client\n" ||
 		!strings.Contains(string(f.KubeletServing), "the server") || strings.Contains(string(out), "hush") {
 		t.Errorf("got\n%s", out)
+	}
+}
+
+func TestKubeletServer(t *testing.T) {
+	script := probeText[strings.Index(probeText, "# The kubelet's route"):strings.Index(probeText, `frame "endpoint"`)]
+	for text, want := range map[string]string{
+		"clusters:\n- cluster:\n    server: https://api:8443\r\n":        "https://api:8443 [api] or dport = :8443",
+		`{"clusters":[{"cluster":{"server":"https://[fd00::1]:6443"}}]}`: "https://[fd00::1]:6443 [] or dport = :6443",
+		"clusters: [{cluster: {server: https://api/ # damaged":           "https://api/ [api] or dport = :443",
+		"{current-context: x, contexts: [{name: x, context: {cluster: b}}], clusters: [{name: a, cluster: {server: 'https://a:1'}}, " +
+			"{name: b, cluster: {server: https://b:2}}]}": "https://b:2 [b] or dport = :1 or dport = :2",
+	} {
+		frames := host.NewFrames()
+		cmd := exec.Command("sh", "-c", frames.Shell()+service.Redact+"timeout() { echo $4; }\n"+script+
+			"frame ports; echo $server_ports; frame_end")
+		cmd.Env = append(os.Environ(), "AT_KUBELET_CONF="+testenv.WriteFile(t, t.TempDir()+"/conf", text, 0o600))
+		var f Facts
+		parts := f.takeFiles(testenv.Must(frames.Parse(testenv.Output(t, cmd))))
+		f.readServer(parts)
+		if got := fmt.Sprintf("%s %s %s", f.Server, f.Resolved, parts["ports"]); got != want {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestAddressFlagStyles(t *testing.T) {
+	for _, text := range []string{
+		`A="--node_ip 10.0.0.1,fd00::1"`, "- --node-ip\n- '10.0.0.1,fd00::1'\n# --node-ip=10.0.0.9", `["--node-ip","10.0.0.1,fd00::1"]`,
+	} {
+		if got := fmt.Sprint(readMove(map[string]string{"addressed": text}, nil).Flags); got != "map[node-ip:[10.0.0.1 fd00::1]]" {
+			t.Errorf("%s: got %s", text, got)
+		}
 	}
 }

@@ -19,7 +19,7 @@ type KubeVIP struct {
 
 func readKubeVIP(frames map[string]string) (k KubeVIP) {
 	k.Running = strings.TrimSpace(frames["kube-vip"]) != ""
-	k.Client, k.CAs = confCert(frames["announcer"]), confCert(frames["announcer-ca"])
+	k.Client, k.CAs = clientCerts([]byte(frames["announcer"])), trustedCAs([]byte(frames["announcer-ca"]))
 	for file, text := range otherManifests(frames) {
 		address := clone.KubeVIPAddress(text)
 		if other := k.Manifests[address]; address == "" || other != "" && other < file { // a backup copy sorts after its original

@@ -29,19 +29,23 @@ type Move struct {
 const peerFlag = "initial-advertise-peer-urls"
 
 var (
-	addressFlag = regexp.MustCompile(`--(node-ip|advertise-address|listen-peer-urls)=["']?([^\s"']+)`)
-	recorded    = regexp.MustCompile(`^(?:from|to) (\S+)`)
-	begun       = regexp.MustCompile(`^begun (\S+)`)
+	// addressFlag matches in an excerpt of a unit, an environment file or a manifest. The value may be the next word or list item.
+	addressFlag = regexp.MustCompile(`--(node[-_]ip|advertise[-_]address|listen-peer-urls)(?:=|["']?[\s,\\]+(?:-\s+)?)["']?` +
+		`((?:\[[\w:.]+\]|,?\w|[:/.-])+)`)
+	comment  = regexp.MustCompile(`(?m)(^|\s)#.*|^\s*;.*`)
+	recorded = regexp.MustCompile(`^(?:from|to) (\S+)`)
+	begun    = regexp.MustCompile(`^begun (\S+)`)
 )
 
 func readMove(frames map[string]string, etcdUnit edit.Flags) Move {
 	m := Move{Flags: map[string][]string{}, Recorded: IPs(cut(recorded, frames["move"])), BegunFor: first(cut(begun, frames["move"]))}
-	for _, flag := range addressFlag.FindAllStringSubmatch(frames["addressed"], -1) {
+	for _, flag := range addressFlag.FindAllStringSubmatch(comment.ReplaceAllString(frames["addressed"], ""), -1) {
+		name := strings.ReplaceAll(flag[1], "_", "-")
 		for value := range strings.SplitSeq(flag[2], ",") {
 			if strings.Contains(value, "://") {
 				value = etcd.HostOf(value)
 			}
-			m.Flags[flag[1]] = append(m.Flags[flag[1]], IPs([]string{value})...)
+			m.Flags[name] = append(m.Flags[name], IPs([]string{value})...)
 		}
 	}
 	if peers := IPs(lists.Map(etcdUnit.List(peerFlag), etcd.HostOf)); len(peers) > 0 {

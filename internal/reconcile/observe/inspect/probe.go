@@ -50,7 +50,7 @@ func render(at layout.Layout) string {
 	text = strings.Replace(text, "# @OVERRIDES@\n", service.OverridesScript+packageText+kubeletFilesText, 1)
 	text = strings.Replace(text, "@ROTATION@", component.HAProxyServers(at), 1)
 	text = strings.Replace(text, "@IMAGES@", component.ListImages(at), 1)
-	text = host.OldHost + service.DigestScript + service.DockerSocket + text
+	text = host.OldHost + service.DigestScript + service.DockerSocket + service.Redact + text
 	return at.Script("probe() {\n" + text + "\n}\noutput=$(probe)\nprintf '%s\\n' \"$output\"\n")
 }
 
@@ -70,6 +70,13 @@ func Limit(slowest time.Duration) time.Duration {
 	return min(max(Timeout, probeFactor*slowest), MostTime)
 }
 
+type noCache struct{}
+
+// WithoutCache returns a context in which Probe does not cache digests. It then writes nothing on a host that quorate has not changed.
+func WithoutCache(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noCache{}, true)
+}
+
 // Probe inspects one host in a single round trip, within the given time limit.
 func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limit time.Duration) Facts {
 	if h := g.Host(id); h.Origin == model.Elsewhere {
@@ -79,7 +86,11 @@ func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limi
 	defer cancel()
 	start := time.Now()
 	at := g.LayoutOn(id)
-	answer, err := host.Query(ctx, h, host.Script{What: "probe", Text: preamble(g, id) + script(at), Secret: true})
+	vars := preamble(g, id)
+	if ctx.Value(noCache{}) != nil {
+		vars += "NO_CACHE=yes\n"
+	}
+	answer, err := host.Query(ctx, h, host.Script{What: "probe", Text: vars + script(at), Secret: true})
 	if err != nil {
 		return Facts{Err: err, Took: time.Since(start)}
 	}

@@ -61,7 +61,7 @@ done <<END
 $L
 END
 digests_for=10 # a reboot clears the cache, and hashing everything would exceed the probe's timeout on a slow host
-frame "programs"; digests "$@"
+frame "programs"; if [ -z "${NO_CACHE:-}" ]; then digests "$@"; else (AT_RUN=/dev/null; digests "$@"); fi
 frame "brought"; for f in $AT_VERSIONS/*; do [ ! -s "$f" ] || echo "$f"; done # including those that no service uses yet
 frame "stored"; [ $# = 0 ] || { printf '%s\n' "$@"; readlink -f -- "$@"; }
 # @SERVICES@
@@ -105,7 +105,7 @@ done
 echo $v
 frame "superseded"; show $AT_SUPERSEDED
 frame "move"; show $AT_MOVE
-frame "addressed"; grep -hsE '^[^#]*--(node-ip|advertise-address|listen-peer-urls)=' $AT_UNITS/$UNIT_ETCD.service $AT_KUBELET_FLAGS \
+frame "addressed"; grep -A 1 -hsE '^[^#]*--(node.ip|advertise.address|listen-peer-urls)' $AT_UNITS/$UNIT_ETCD.service $AT_KUBELET_FLAGS \
 	$AT_UNITS/$UNIT_KUBELET.service $AT_UNITS/$UNIT_KUBELET.service.d/*.conf $AT_CONF/kubelet*.env /etc/default/kubelet /etc/sysconfig/kubelet \
 	$AT_MANIFESTS/$UNIT_ETCD.yaml $AT_MANIFESTS/$UNIT_API_SERVER.yaml $AT_UNITS/$UNIT_API_SERVER.service
 frame "redirect"; [ ! -e $AT_REDIRECT ] || { echo added; for f in ip ip6; do nft -n list table $f quorate_redirect 2>/dev/null; done; }
@@ -143,11 +143,16 @@ frame "name"; [ "$R" != ok ] || case $(response name) in
 esac
 # A server that is no longer ready may be waiting for an unresponsive etcd member. curl exits with 28 on a timeout, but not on a refusal.
 frame "silent"; [ -n "$serves" ] || { for u in $ETCDS; do { curl -qsk --noproxy '*' -m 2 -o /dev/null $u/; [ $? -ne 28 ] || echo "$u"; } & done; wait; }
-# The kubelet's route to the API: the server in its kubeconfig, and what that name resolves to on this host.
-S=; [ ! -f $AT_KUBELET_CONF ] || while read -r k v; do case $k in server:) S=${v#[\"\']} S=${S%%[[:cntrl:]\"\']*}; break ;; esac; done <$AT_KUBELET_CONF
-frame "server"; echo "$S"
-S=${S#*://}; S=${S%%/*}
-frame "resolved"; case $S in *[a-z]*) timeout 2 getent ahosts "${S%:*}" 2>/dev/null ;; esac
+# The kubelet's route to the API: the servers in its kubeconfig, of which the parser picks one, and what their names resolve to here.
+S=$(redacted $AT_KUBELET_CONF server) k= server_ports=
+frame "server"; printf '%s\n' "$S"
+while [ "$S" != "${S#*://}" ]; do
+	S=${S#*://} n=${S%%[/,\}\"\'[:space:]]*} p=${n##*:}
+	case $p in '' | *[!0-9]*) p=443 ;; *) n=${n%:*} ;; esac
+	server_ports="$server_ports or dport = :$p"
+	case "$k " in *" $n "*) continue ;; *) k="$k $n" ;; esac
+	case $n in *[!A-Za-z0-9._-]*) ;; *[a-z]*) frame "resolved $n"; timeout 2 getent ahosts "$n" 2>/dev/null ;; esac
+done
 frame "endpoint"; [ -z "${RESOLVE:-}" ] || timeout 2 getent ahosts "$RESOLVE" 2>/dev/null
 frame "keepalived"; ! is_up $UNIT_API_SERVER || pidof keepalived
 # quorate-lb's active configuration.
@@ -192,7 +197,7 @@ frame "imageless"; echo "$why"
 # List the listening sockets, the connections to the kubelet's server, an API server or the endpoint, and those on the ports of former
 # endpoints. One call of ss covers them all, because finding the owners of sockets is slow.
 F="dport = :0"
-[ -z "$S" ] || ! is_up $UNIT_KUBELET || F="$F or dport = :${S##*:} or dport = :$PORT_API_SERVER or dport = :${ENDPOINT##*:}"
+[ -z "$server_ports" ] || ! is_up $UNIT_KUBELET || F="$F$server_ports or dport = :$PORT_API_SERVER or dport = :${ENDPOINT##*:}"
 for p in $FORMER; do F="$F or dport = :$p or sport = :$p"; done
 P=$(ss -Htnp state listening state established "( $F )" 2>/dev/null)
 frame "sockets"; printf '%s\n' "$P"
@@ -215,7 +220,7 @@ done
 # A kube-proxy pod keeps the copy of /etc/hosts that it started with. If it has no connection, that copy shows where it tries to connect.
 case $P in *'("kube-proxy",pid='*)
 	p=${P#*'("kube-proxy",pid='} p=/proc/${p%%,*}/root
-	frame "proxy-resolves"; ! grep -qsF "server: https://$ENDPOINT" $p/var/lib/kube-proxy/kubeconfig.conf ||
+	frame "proxy-resolves"; ! grep -qs "^[^#]*https://$ENDPOINT" $p/var/lib/kube-proxy/kubeconfig.conf ||
 		awk -v name="${ENDPOINT%:*}" '{ sub(/#.*/, ""); for (i = 2; i <= NF; i++) if ($i == name) { print $1; exit } }' $p/etc/hosts 2>/dev/null
 esac
 frame "keep"; set --
@@ -241,6 +246,7 @@ cut_keys=$NL$(grep -Hs -D skip '^ *client-key-data: LS0t' "$@" | sed -nE '/LS0tR
 frame "kubelet-key-lost"; has_key $AT_KUBELET_CLIENT || ! grep -qs -D skip "^[^#]*$AT_KUBELET_CLIENT" $AT_KUBELET_CONF || echo yes
 # One awk process prints all excerpts of files. Each argument is FRAME,FROM,TO,FILE... and selects the lines from a match of FROM to a
 # match of TO, or to the end if TO is empty. The kubelet's client key shares a file with its certificate, and is not printed.
+# FRAME,YAML,KEYS,FILE prints a file with only the values of those keys (see service.Redact).
 set -- "named,--(hostname-override|name)=,^,$AT_UNITS/$UNIT_KUBELET.service,$AT_UNITS/$UNIT_ETCD.service,$AT_KUBELET_FLAGS" \
 	"kubelet,BEGIN CERTIFICATE,END CERTIFICATE,$AT_KUBELET_CLIENT" "hosts,^# BEGIN quorate,^# END quorate,/etc/hosts" \
 	"fence, saddr ,^,$AT_FENCE" "backends,^[ \t]*server[ \t],^,$AT_FRONT_DOOR_CONFIG" "behind,^ *server ,^,$AT_HAPROXY_CONFIG" \
@@ -252,7 +258,7 @@ for f in $PEMS; do
 	if [ "${f%%:*}" = "${f#*:}" ]; then
 		f=${f%%:*}
 		case $cut_keys in *"$NL$f$NL"*) set -- "$@" "conf $f" && continue ;; esac
-		[ ! -f "$f" ] || set -- "$@" "conf $f,^ *(client-certificate-data|server):,^,$f"
+		[ ! -f "$f" ] || set -- "$@" "conf $f,YAML,client-certificate-data|server,$f"
 		continue
 	fi
 	has_key "${f#*:}" && [ -f "${f%%:*}" ] && set -- "$@" "file ${f%%:*},BEGIN CERTIFICATE,END CERTIFICATE,${f%%:*}"
@@ -261,31 +267,32 @@ done
 if [ -s $AT_SA_KEY ] && ! has_key "$AT_ETCD_CA_KEY"; then
 	case " $KEYS " in *" $AT_ETCD_CLIENT_KEY "*) ;; *) KEYS="$KEYS $AT_ETCD_CLIENT_KEY" ;; esac
 fi
-for f in $AT_CONF/super-admin.conf /root/.kube/config; do [ ! -f $f ] || set -- "$@" "personal $f,^ *client-certificate-data:,^,$f"; done
+for f in $AT_CONF/super-admin.conf /root/.kube/config; do [ ! -f $f ] || set -- "$@" "personal $f,YAML,client-certificate-data,$f"; done
 # Expiry dates that are easily missed: copies of the CA in kubeconfigs, and the kubelet's other certificates.
-set -- "$@" "embedded,^ *client-certificate-data:,^,$AT_KUBELET_CONF" \
+set -- "$@" "embedded,YAML,client-certificate-data,$AT_KUBELET_CONF" \
 	"serving,BEGIN CERTIFICATE,END CERTIFICATE,${AT_KUBELET_CLIENT%/*}/kubelet-server-current.pem"
 # A pod keeps the file that it has mounted, even after another has replaced it on the host.
-[ -z "$kube_vip" ] || set -- "$@" "announcer,^ *client-certificate-data:,^,/proc/$kube_vip/root$AT_CONF/admin.conf" \
-	"announcer-ca,^[- ]*certificate-authority-data:,^,/proc/$kube_vip/root$AT_CONF/admin.conf"
+[ -z "$kube_vip" ] || set -- "$@" "announcer,YAML,client-certificate-data,/proc/$kube_vip/root$AT_CONF/admin.conf" \
+	"announcer-ca,YAML,certificate-authority-data,/proc/$kube_vip/root$AT_CONF/admin.conf"
 k=
 for f in $AT_KUBELET_CONF $AT_KUBE_PROXY_CONF $AT_CONTROLLER_MANAGER_CONF $AT_SCHEDULER_CONF $AT_CONF/admin.conf $AT_CONF/super-admin.conf $PEMS; do
 	[ "${f%%:*}" = "${f#*:}" ] && f=${f%%:*} && [ -f "$f" ] || continue
-	case "$k " in *" $f "*) ;; *) k="$k $f"; set -- "$@" "trusts $f,^[- ]*certificate-authority-data:,^,$f" ;; esac
+	case "$k " in *" $f "*) ;; *) k="$k $f"; set -- "$@" "trusts $f,YAML,certificate-authority-data,$f" ;; esac
 done
 # Without the CA key, quorate can query the API only with a client certificate that exists.
 if [ -s $AT_SA_KEY ] && ! has_key "$AT_CA_KEY"; then
-	for n in admin.conf super-admin.conf; do set -- "$@" "admin $n,^ *client-(certificate|key)-data:,^,$AT_CONF/$n"; done
+	for n in admin.conf super-admin.conf; do set -- "$@" "admin $n,YAML,client-(certificate|key)-data,$AT_CONF/$n"; done
 	set -- "$@" "admin api-client,,,$AT_API_CLIENT_CERT,$AT_API_CLIENT_KEY"
 fi
 # Manifests that kubeadm wrote are compared by content.
 for n in $MADE; do [ ! -f "$AT_MANIFESTS/$n.yaml" ] || set -- "$@" "manifest $n,,,$AT_MANIFESTS/$n.yaml"; done
 for f in $KEYS; do [ ! -f "$f" ] || set -- "$@" "file $f,,,$f"; done
 # The frame delimiter is secret, so it must not appear in the arguments.
-quorate_mark=$quorate_mark awk 'BEGIN { for (i = 1; i < ARGC; i++) {
+quorate_mark=$quorate_mark awk "$redact_awk"' BEGIN { for (i = 1; i < ARGC; i++) {
 	n = split(ARGV[i], a, ",")
 	printf "\n%s %s\n", ENVIRON["quorate_mark"], a[1]
-	for (k = 4; k <= n; k++) {
+	if (a[2] == "YAML") redact(a[4], a[3])
+	else for (k = 4; k <= n; k++) {
 		on = 0
 		while ((getline l < a[k]) > 0) {
 			if (l ~ a[2]) on = 1

@@ -86,7 +86,7 @@ func kubeconfigReaders(ctx context.Context, e remote.Env, h *goal.Host) (map[str
 		if err != nil {
 			return nil, err
 		}
-		conf := u.Flags().One("kubeconfig")
+		conf := u.ResolvedFlags().One("kubeconfig")
 		readers[conf] = append(readers[conf], unit)
 	}
 	return readers, nil

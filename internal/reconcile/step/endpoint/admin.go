@@ -1,12 +1,15 @@
 package endpoint
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
@@ -46,6 +49,9 @@ func (s PointAdmin) Do(ctx context.Context, e remote.Env) error {
 		}
 		if err != nil {
 			return err
+		}
+		if len(slices.CompactFunc(edit.InAllEntries(old, edit.CAData), bytes.Equal)) > 1 { // the current context may be another cluster's
+			return fmt.Errorf("%s has clusters with different CAs; change the server in it manually", path)
 		}
 		text, err := kubeconfig.SetServer(old, s.Want.AdminServer.Or(""))
 		if err != nil {

@@ -110,7 +110,7 @@ destroy() {
 must_destroy() { case $to_destroy in *" $(sha256sum | cut -c 1-64) "*) ;; *) return 1 ;; esac; }
 
 # private DIR: lists the files that contain private keys or an encryption configuration.
-private() { grep -rlsE -e '-----BEGIN ([A-Z]+ )?PRIVATE KEY-----' -e 'client-key-data:' -e '^kind: "?EncryptionConfiguration' "$1"; }
+private() { grep -rlsE -e '-----BEGIN ([A-Z]+ )?PRIVATE KEY-----' -e 'client-key-data.?:' -e '(^|[{,] *|")kind"?: *.?EncryptionConfiguration' "$1"; }
 
 # keys_here: lists the key files to destroy, apart from those in backups.
 keys_here() { if [ -n "$found" ]; then adopted_keys; else private $AT_KUBERNETES; fi; }

@@ -48,7 +48,7 @@ disable_units $UNIT_ETCD
 case $to_destroy in *[0-9a-f]*)
 	for f in $(find $AT_KUBERNETES $AT_PKI $AT_KEPT $AT_CA_KEY $AT_ETCD_CA_KEY $AT_FRONT_PROXY_CA_KEY $AT_SA_KEY $AT_ENCRYPTION \
 		-xdev -type f -size -64k 2>/dev/null | sort -u); do
-		grep -qs -e 'PRIVATE KEY-----' -e '^kind: *"*EncryptionConfiguration' "$f" || continue
+		grep -qsE -e 'PRIVATE KEY-----' -e '(^|[{,] *|")kind"?: *.?EncryptionConfiguration' "$f" || continue
 		case $to_destroy in *" $(sha256sum <"$f" | cut -c 1-64) "*) ;; *) continue ;; esac
 		shred -n 1 -u -- "$f" 2>/dev/null || rm -f -- "$f"
 		[ ! -e "$f" ] || die "$f cannot be destroyed"
@@ -78,8 +78,8 @@ rm -f $AT_NAMES_HOOK $AT_NAMES_UNIT
 @FENCE@
 rm -rf $AT_VERSIONS $AT_STORE # binaries that upgrades have installed
 systemctl daemon-reload
-for f in $(grep -rlsE -e 'PRIVATE KEY-----' -e 'client-key-data:' $AT_KUBERNETES $AT_PKI 2>/dev/null | sort -u) $AT_KUBELET_CONF; do back_up "$f"; done
-[ -z "$kept" ] || n=$(grep -rlsE -e 'PRIVATE KEY-----' -e 'client-key-data:' "$kept" | wc -l)
+for f in $(grep -rlsE -e 'PRIVATE KEY-----' -e 'client-key-data.?:' $AT_KUBERNETES $AT_PKI 2>/dev/null | sort -u) $AT_KUBELET_CONF; do back_up "$f"; done
+[ -z "$kept" ] || n=$(grep -rlsE -e 'PRIVATE KEY-----' -e 'client-key-data.?:' "$kept" | wc -l)
 [ "${n:-0}" = 0 ] || echo "left $n files in $kept with keys that still give access to the cluster: destroy them before you dispose of the machine"
 n=$(grep -rls -e 'PRIVATE KEY-----' "${AT_ETCD_CA_CERT%/*}" | wc -l)
 [ "$n" = 0 ] || echo "left $n private keys in ${AT_ETCD_CA_CERT%/*}, which may still open etcd: destroy them before you dispose of the machine"

@@ -33,7 +33,7 @@ func recovering(ctx context.Context, e remote.Env, unit, doing, verb string, arg
 		if err != nil {
 			return "", err
 		}
-		pair := []string{u.Flags().One("cert-file"), u.Flags().One("key-file")} // for the temporary member
+		pair := []string{u.ResolvedFlags().One("cert-file"), u.ResolvedFlags().One("key-file")} // for the temporary member
 		text, args = `SERVER_CERT=$1 SERVER_KEY=$2 PEER_CERT=$1 PEER_KEY=$2; shift 2`+"\n"+text, append(pair, args...)
 	}
 	script := host.Script{What: doing, Text: recoverVerbs(e.Goal.Layout, text), Args: args, Unit: unit}
