@@ -94,16 +94,17 @@ func (c *cluster) redate(t *testing.T, host string, cas []tls.Certificate, dates
 		}
 		return string(pki.PEM(cert))
 	}
-	const key = "client-certificate-data: "
-	plain, embedded := regexp.MustCompile(`(?s)-----BEGIN CERTIFICATE.*?END CERTIFICATE-----\n`), regexp.MustCompile(key+`\S+`)
+	const key = `client-certificate-data"?: *"?`
+	plain, embedded := regexp.MustCompile(`(?s)-----BEGIN CERTIFICATE.*?END CERTIFICATE-----\n`), regexp.MustCompile(key+`([\w+/=]+)`)
 	for file := range strings.FieldsSeq(c.on(t, host, `grep -rlE 'BEGIN CERTIFICATE|`+key+`' "$@"`, paths...)) {
 		text := plain.ReplaceAllStringFunc(c.on(t, host, `cat "$1"`, file)+"\n", end)
 		text = embedded.ReplaceAllStringFunc(text, func(line string) string {
-			cert, err := base64.StdEncoding.DecodeString(line[len(key):])
+			data := embedded.FindStringSubmatch(line)[1]
+			cert, err := base64.StdEncoding.DecodeString(data)
 			if err != nil {
 				t.Fatal(err)
 			}
-			return key + base64.StdEncoding.EncodeToString([]byte(end(string(cert))))
+			return strings.TrimSuffix(line, data) + base64.StdEncoding.EncodeToString([]byte(end(string(cert))))
 		})
 		c.pipe(t, host, text, `cat >"$1"`, file)
 	}

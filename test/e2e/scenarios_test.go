@@ -182,6 +182,8 @@ var scenarios = []scenario{
 	{"adopt-moved-data", inRelease, 200, adoptedKubeadm, nil, testAdoptMovedData, adoption},
 	{"adopt-hardened-etcd", inRelease, 180, hosts(1, 1).on(upgradeFrom), nil, testAdoptHardenedEtcd, installers},
 	{"adopt-overlapping-ranges", inRelease, 180, hosts(2, 1), nil, testAdoptOverlappingRanges, adoption},
+	{"units-styles", inRelease, 150, hosts(3, 1), nil, testUnitsStyles, handWritten},
+	{"adopt-styles", inRelease, 120, byKubeadm, nil, testAdoptStyles, adoption},
 	{"units-named-by-address", inRelease, 120, hosts(1, 2), nil, testUnitsNamedByAddress, handWritten},
 	{"adopt-hand-tuned", inRelease, 200, byKubeadm, nil, testAdoptHandTuned, adoption},
 	{"adopt-local-proxy", inRelease, 120, hosts(1, 1), nil, testAdoptLocalProxy, adoption},

@@ -5,6 +5,7 @@
 # With CA_KEY=no in the environment the key of the CA comes to no host. ENCRYPTED lists the resources to encrypt at rest (default: secrets).
 # With SHARED_PORT=yes, nginx is named kube-lb and has the API server's port on loopback, as kubeasz installs it.
 # With NODE_NAMES=address, each node is named after its address.
+# With SECOND_TOKEN_KEY=yes, the API server has a second --service-account-key-file, after the signer's.
 # Before 1.24, the workers run Docker, and the API server has no service account issuer.
 # It leaves DIR/admin.kubeconfig and the CA in DIR (default: a new folder, whose name it prints).
 set -euo pipefail
@@ -333,6 +334,10 @@ master() {
 	etcd_unit "${IP[$h]}" | put "$h" $units/kube-etcd.service
 	apiserver_unit "${IP[$h]}" | put "$h" $units/kube-apiserver.service
 	! old || run "$h" sed -i -E '/--service-account-(issuer|signing)/d' $units/kube-apiserver.service
+	if [ "${SECOND_TOKEN_KEY:-no}" = yes ]; then
+		openssl rsa -in pki/proxy-client-key.pem -pubout 2>/dev/null | put "$h" $CERT/sa-old.pem
+		on "$h" <<<"sed -i 's,/sa\.pem,& --service-account-key-file $CERT/sa-old.pem,' $units/kube-apiserver.service"
+	fi
 	controller_manager_env | put "$h" /etc/kubernetes/kube-controller-manager.env
 	controller_manager_unit | put "$h" $units/kube-controller-manager.service
 	scheduler_unit | put "$h" $units/kube-scheduler.service
