@@ -21,7 +21,7 @@ func (a *adopting) showFirstPlan(cmd *cobra.Command, file []byte) {
 }
 
 func firstPlan(cmd *cobra.Command, file []byte) (plan.Plan, error) {
-	s, err := (&target{file: "cluster.yaml", text: file}).open(cmd, artifactNames)
+	s, err := (&target{file: "this cluster's file", text: file}).open(cmd, artifactNames)
 	if err != nil {
 		return plan.Plan{}, err
 	}
