@@ -95,7 +95,7 @@ func (h *hostExpiries) cas() {
 	current := pki.CopyExpiry(ca, ca)
 	for _, at := range slices.Sorted(maps.Keys(h.facts.Trusted)) {
 		if end := pki.CopyExpiry(h.facts.Trusted[at], ca); !end.IsZero() && end.Before(current) {
-			fix := "replace its certificate-authority-data with the output of base64 -w0 " + file + ", and restart whatever uses it"
+			fix := "replace its certificate-authority-data with the output of `base64 -w0 " + file + "`, and restart whatever uses it"
 			if h.Have.LacksCAs(h.Have.At(h.id)) {
 				fix = "run `quorate apply`"
 			}
@@ -145,7 +145,7 @@ func (h *hostExpiries) managed() {
 }
 
 func (h *hostExpiries) kubelet() {
-	const approve = "find its CSR (kubectl get csr) and approve it; if there is none, "
+	const approve = "find its CSR (`kubectl get csr`) and approve it; if there is none, "
 	at := h.Goal.Layout.Kubelet
 	if c := h.facts.KubeletCert; c != nil {
 		e := Expiry{Kind: KubeletExpiry, Name: "kubelet-client", Path: at.ClientPEM, What: "the kubelet's client certificate",
