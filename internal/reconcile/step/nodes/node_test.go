@@ -3,6 +3,7 @@ package nodes
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"path"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/remote/remotetest"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestDeleteNodeDeletesItsPods(t *testing.T) {
@@ -55,5 +57,37 @@ func TestDeleteNodeDeletesItsPods(t *testing.T) {
 		if !slices.Equal(deletes, c.deletes) || (err != nil) != c.fails || noted != c.notes {
 			t.Errorf("%s: deleted %q, noted %q, error %v", c.name, deletes, notes, err)
 		}
+	}
+}
+
+// Containers outlive their kubelet. Deleting their pods before the cleanup would start a second copy of a StatefulSet's pod.
+func TestDeleteNodeSparesRunningPods(t *testing.T) {
+	api := remotetest.FakeAPI(t, func(r *http.Request) (int, any) {
+		if strings.Contains(r.URL.Path, "/pods") {
+			t.Errorf("%s %s", r.Method, r.URL)
+		}
+		return http.StatusOK, corev1.PodList{}
+	})
+	have := model.New("t")
+	have.Put("w1", model.Host{Reached: model.Is(true), Clean: model.Is(false)})
+	e := remote.Env{API: api, Say: t.Logf, Goal: &goal.Goal{}, Have: have}
+	if err := (DeleteNode{Host: precond.On("w1", &model.Host{})}).Do(t.Context(), e); err != nil {
+		t.Error(err)
+	}
+}
+
+// A node that was put back into service by hand has new pods, whose budgets count.
+func TestNewDrainIsNotGivenUp(t *testing.T) {
+	var patch struct {
+		Metadata struct{ Annotations map[string]any }
+	}
+	const leaving, givenUp = "quorate.dev/leaving", "quorate.dev/drain-given-up"
+	api := remotetest.FakeAPI(t, func(r *http.Request) (int, any) {
+		json.NewDecoder(r.Body).Decode(&patch)
+		return http.StatusOK, corev1.Node{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{leaving: "was-cordoned", givenUp: "true"}}}
+	})
+	testenv.Must(testenv.Must(api(t.Context())).Cordon(t.Context(), "w1"))
+	if got := patch.Metadata.Annotations; !maps.Equal(got, map[string]any{leaving: "cordoned", givenUp: nil}) {
+		t.Errorf("the patch is %v", got)
 	}
 }
