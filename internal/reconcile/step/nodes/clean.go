@@ -29,6 +29,12 @@ var cleanEtcdText string
 //go:embed cleanplugin.sh
 var cleanPluginText string
 
+//go:embed cleandirs.sh
+var cleanDirsText string
+
+//go:embed cleanothers.sh
+var cleanOthersText string
+
 //go:embed cleanunits.sh
 var cleanUnitsText string
 
@@ -38,7 +44,7 @@ const cleanUnit = "clean"
 func cleanOwn() string     { return "found=\n" + cleanWith("") }
 func cleanAdopted() string { return "found=yes\n" + cleanWith(cleanAdoptedText) }
 func cleanUnits() string {
-	return timer.Script + strings.Replace(cleanUnitsText, "@FENCE@\n", DropFenceUnit, 1)
+	return timer.Script + cleanOthersText + strings.Replace(cleanUnitsText, "@FENCE@\n", DropFenceUnit, 1)
 }
 
 // cleanWith returns clean.sh with an extra part, and with the commands that remove the pod network's state from the kernel.
@@ -47,7 +53,8 @@ func cleanWith(part string) string {
 	for _, argv := range component.PodNetworkLeftovers() {
 		fmt.Fprintf(&b, "%s 2>/dev/null\n", strings.Join(argv, " "))
 	}
-	return timer.Script + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", service.Runtime+cleanPluginText+part,
+	functions := service.Runtime + cleanDirsText + cleanOthersText + cleanPluginText + part
+	return timer.Script + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", functions,
 		"@KUBE_VIP@", run.ReleaseKubeVIPScript, "@FENCE@\n", DropFenceUnit, "@DOCKERSHIM@", service.DockershimState).Replace(cleanText)
 }
 

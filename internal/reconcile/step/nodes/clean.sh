@@ -49,40 +49,6 @@ stop_retired() {
 	for u; do [ -e "$(systemctl show -p FragmentPath "$u.service" | cut -d= -f2-)" ] || systemctl stop "$u" 2>/dev/null; done
 }
 
-# mounts DIR: lists the mount points below DIR, deepest first. The kernel lists paths with symlinks resolved.
-mounts() {
-	awk -v d="$(readlink -m -- "$1")/" '{ gsub(/\\040/, " ", $5); if (index($5, d) == 1) print $5 }' /proc/self/mountinfo | sort -r
-}
-
-# release DIR: unmounts everything below DIR. It skips a symlink, which may point to a shared directory.
-release() {
-	[ ! -L "$1" ] || return 0
-	mounts "$1" | while IFS= read -r m; do umount -- "$m" 2>/dev/null || umount -l -- "$m" 2>/dev/null; done
-}
-
-# empty DIR: deletes a directory, or only its content if it is a mount point. It refuses if anything is mounted below, because that may be
-# the user's data.
-empty() {
-	[ -d "$1" ] || return 0
-	[ ! -L "$1" ] || { echo "left $1: it is a symbolic link to $(readlink -m -- "$1"), which may hold other data"; return 0; }
-	m=$(mounts "$1" | head -n 1)
-	[ -z "$m" ] || die "$m is still mounted, so $1 was not emptied; unmount it, then run the same command again"
-	find "$1" -xdev -mindepth 1 -delete || die "$1 cannot be emptied"
-	remove_if_empty "$1"
-}
-
-# remove_if_empty DIR: removes an empty directory, or resets its mode if it is a mount point.
-remove_if_empty() { rmdir -- "$1" 2>/dev/null || [ -n "$(ls -A "$1" 2>/dev/null)" ] || chmod 755 "$1" 2>/dev/null; }
-
-# prune DIR N: removes a directory and its parents, N levels in all, if they are empty.
-prune() {
-	p=$1 n=$2
-	while [ $n -gt 0 ]; do
-		rmdir -- "$p" 2>/dev/null
-		p=${p%/*} n=$((n - 1))
-	done
-}
-
 # back_up PATH...: moves each to this run's backup directory.
 back_up() {
 	for p; do
@@ -112,8 +78,25 @@ must_destroy() { case $to_destroy in *" $(sha256sum | cut -c 1-64) "*) ;; *) ret
 # private DIR: lists the files that contain private keys or an encryption configuration.
 private() { grep -rlsE -e '-----BEGIN ([A-Z]+ )?PRIVATE KEY-----' -e 'client-key-data.?:' -e '(^|[{,] *|")kind"?: *.?EncryptionConfiguration' "$1"; }
 
+# is_own_key FILE: succeeds if the file, or the one that it is a backup of, was generated for the cluster. Any other may be the only copy.
+is_own_key() {
+	[ -z "$found" ] || { is_kubeadm_key "$1"; return; }
+	case ${1##*"$AT_PKI"/} in
+	ca.key | sa.key | encryption.yaml | etcd/*.key | apiserver.key | apiserver-*-client.key | front-proxy-*.key) return 0 ;;
+	controller-manager-*.key | scheduler-*.key | kubelet-server.key | kube-proxy-client.key) return 0 ;;
+	esac
+	case ${1##*"$AT_KUBERNETES"/} in
+	admin.conf | super-admin.conf | kubelet.conf | bootstrap-kubelet.conf | controller-manager.conf | scheduler.conf | kube-proxy.conf) ;;
+	tmp/* | *.quorate-*) ;;
+	*) return 1 ;;
+	esac
+}
+
 # keys_here: lists the key files to destroy, apart from those in backups.
-keys_here() { if [ -n "$found" ]; then adopted_keys; else private $AT_KUBERNETES; fi; }
+keys_here() {
+	[ -z "$found" ] || { adopted_keys; return; }
+	private $AT_KUBERNETES | while IFS= read -r f; do if is_own_key "$f" || must_destroy <"$f"; then echo "$f"; fi; done
+}
 
 # destroy_keys: destroys the host's keys, and their copies in backups. A backup with another cluster's CA loses only this cluster's keys.
 destroy_keys() {
@@ -126,7 +109,7 @@ destroy_keys() {
 		[ -e "$k$AT_CA_CERT" ] && ! must_destroy <"$k$AT_CA_CERT" || own=yes
 		while IFS= read -r f; do
 			[ -n "$f" ] || continue
-			if [ $own = yes ] && { [ -z "$found" ] || is_kubeadm_key "$f"; } || must_destroy <"$f"; then destroy "$f"; fi
+			if [ $own = yes ] && is_own_key "$f" || must_destroy <"$f"; then destroy "$f"; fi
 		done <<-END
 			$(private "$k$AT_KUBERNETES"; case $AT_PKI in ($AT_KUBERNETES/*) ;; (*) private "$k$AT_PKI" ;; esac)
 		END
@@ -189,19 +172,6 @@ remove_pods() {
 		done
 	done
 	die "pod processes did not exit: $(pods | tr '\n' ' ')"
-}
-
-# chains TOOL: deletes the iptables chains of the kubelet, kube-proxy, flannel and Calico.
-chains() {
-	command -v "$1" >/dev/null || return 0
-	for t in raw mangle nat filter; do
-		rules=$("$1" -w 5 -t $t -S 2>/dev/null) || continue
-		echo "$rules" | sed -nE '/^-A cali-/d; s/^-A (.* -j (KUBE|FLANNEL|cali)-.*)/-D \1/p' | xargs -r -L 1 "$1" -w 5 -t $t 2>/dev/null
-		for verb in -F -X; do
-			echo "$rules" | sed -nE 's/^-N ((KUBE|FLANNEL|cali)-[^ ]*)$/\1/p' | while read -r c; do "$1" -w 5 -t $t $verb "$c" 2>/dev/null; done
-		done
-	done
-	return 0
 }
 
 owner=$(cat $marker 2>/dev/null)
@@ -271,7 +241,9 @@ if [ -z "$found" ]; then
 fi
 
 # Destroy or back up keys, data and configuration.
-kept=
+kept= configuration=$AT_KUBERNETES
+[ -z "$found" ] || configuration=${kubeadm_files:?}
+for d in $configuration; do require_unmounted $d /; done
 case $to_destroy in *[0-9a-f]*) destroy_keys ;; esac
 case $to_destroy in *" data "*)
 	if [ -d $AT_ETCD_DATA/member ]; then
@@ -283,8 +255,10 @@ case $to_destroy in *" data "*)
 	destroy_history || die "$AT_HISTORY_DIR cannot be destroyed"
 	;;
 esac
-[ ! -d $AT_ETCD_DATA ] || chown -R root:root $AT_ETCD_DATA # its user is about to be deleted
-if [ -n "$found" ]; then back_up ${kubeadm_files:?}; else back_up $AT_KUBERNETES; fi
+case $(getent passwd $UNIT_ETCD) in *:quorate:*) # that user is about to be deleted
+	[ ! -d $AT_ETCD_DATA ] || chown -R --from=$UNIT_ETCD root:root $AT_ETCD_DATA ;;
+esac
+back_up $configuration
 back_up $AT_ETCD_DATA/member $AT_ETCD_DATA/.quorate-old $AT_HISTORY_DIR
 back_up $AT_ETCD_LOG/*.wal
 back_up_etcd_unit
@@ -299,8 +273,7 @@ prune "${AT_NAMES_HOOK%/*}" 1
 for u in $units; do rm -f "$AT_UNITS/$u"; done
 systemctl daemon-reload
 for u in $units; do systemctl reset-failed -q "$u" 2>/dev/null; done
-[ ! -L $AT_KUBELET ] || { empty $AT_KUBELET/pods; empty $AT_KUBELET/pki; }
-empty $AT_KUBELET
+empty_kubelet
 [ -z "$dockershim" ] || rm -rf @DOCKERSHIM@ # the host may rejoin with another runtime
 if [ -n "$moved" ]; then
 	for f in cpu_manager memory_manager dra_manager allocated_pods actuated_pods; do rm -f "$moved/${f}_state"; done
@@ -313,13 +286,17 @@ fi
 [ ! -e $AT_RUNTIME ] || find $AT_CNI_OTHERS -lname "$AT_CNI_BIN/*" -delete 2>/dev/null
 for f in $AT_COMMANDS/* $AT_OPT_COMMANDS/*; do case $(readlink "$f") in $AT_VERSIONS/*) rm -f "$f" ;; esac; done
 rmdir $AT_OPT_COMMANDS 2>/dev/null
-[ -n "$found" ] || rm -rf $AT_KUBE_PROXY $AT_API_SERVER_LOGS
+[ -n "$found" ] || rm -rf $AT_KUBE_PROXY
+back_up_others $AT_CONFIG $AT_PROGRAMS
 rm -rf $AT_PROGRAMS $AT_STORE $AT_POD_LOGS $AT_CONTAINER_LOGS \
 	$AT_STAGE $AT_ETCD_BOOTSTRAP $AT_ROUTES_RUN $AT_HAPROXY_RUN $AT_KEEPALIVED_RUN $AT_FRONT_DOOR_RUN ${AT_BALANCER_LEAVING%/*} $AT_API_SERVER_RUN \
 	$AT_CNI_STATE/networks/quorate $AT_CNI_STATE/results/quorate-* $AT_CONFLIST
 if [ -n "$found" ]; then
 	report_leftovers
 else
+	if [ -z "$(mounts $AT_API_SERVER_LOGS /)" ]; then back_up $AT_API_SERVER_LOGS; else echo "left $AT_API_SERVER_LOGS: it has a mount"; fi
+	case $to_destroy in *[0-9a-f]*) [ -z "$kept" ] || private "$kept$AT_KUBERNETES" |
+		sed 's/.*/left &, a key that quorate did not make/' ;; esac
 	for d in $AT_CNI_STATE/networks $AT_CNI_STATE/results $AT_CNI_STATE/cache $AT_CNI_STATE \
 		$AT_CONTAINERD_OPT/bin $AT_CONTAINERD_OPT/lib $AT_CONTAINERD_OPT; do rmdir "$d" 2>/dev/null; done
 	report_cni

@@ -152,7 +152,7 @@ func TestEmptyDoesNotFollowLinks(t *testing.T) {
 	}
 	data := testenv.CreateFile(t, dir+"/disk/kubelet/pods/volume/data", "", 0o600)
 	testenv.WriteFile(t, dir+"/mountinfo", "1 1 0:1 / "+filepath.Dir(data)+" rw\n", 0o600)
-	functions := strings.Replace(shellFunction(t, cleanText, "mounts"), "/proc/self", dir, 1) + shellFunction(t, cleanText, "empty")
+	functions := strings.Replace(cleanDirsText, "/proc/self", dir, 1)
 	for link, c := range map[string]struct{ to, emptied, want string }{
 		"kubelet": {"disk/kubelet", "kubelet", "is a symbolic link to " + dir + "/disk/kubelet"},
 		"lib":     {"disk", "lib/kubelet", "volume is still mounted"},

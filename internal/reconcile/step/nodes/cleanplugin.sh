@@ -30,6 +30,19 @@ plugin_links() {
 	return 0
 } 2>/dev/null
 
+# chains TOOL: deletes the iptables chains of the kubelet, kube-proxy, flannel and Calico.
+chains() {
+	command -v "$1" >/dev/null || return 0
+	for t in raw mangle nat filter; do
+		rules=$("$1" -w 5 -t $t -S 2>/dev/null) || continue
+		echo "$rules" | sed -nE '/^-A cali-/d; s/^-A (.* -j (KUBE|FLANNEL|cali)-.*)/-D \1/p' | xargs -r -L 1 "$1" -w 5 -t $t 2>/dev/null
+		for verb in -F -X; do
+			echo "$rules" | sed -nE 's/^-N ((KUBE|FLANNEL|cali)-[^ ]*)$/\1/p' | while read -r c; do "$1" -w 5 -t $t $verb "$c" 2>/dev/null; done
+		done
+	done
+	return 0
+}
+
 # report_cni: reports the CNI configuration that remains.
 report_cni() {
 	for f in "$AT_CNI_CONF"/*; do [ ! -e "$f" ] || echo "left $f, which configures a container network: unless something else uses it, remove it before the host joins a cluster"; done

@@ -74,6 +74,7 @@ back_up $AT_ETCD_DATA/member $AT_HISTORY_DIR
 for u in $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $UNIT_API_SERVER $UNIT_KUBELET $UNIT_KUBE_PROXY $UNIT_ETCD $UNIT_FRONT_DOOR; do
 	back_up "$AT_UNITS/$u.service" "$AT_UNITS/$u.service.d"
 done
+back_up_others $AT_CONFIG
 rm -f $AT_NAMES_HOOK $AT_NAMES_UNIT
 @FENCE@
 rm -rf $AT_VERSIONS $AT_STORE # binaries that upgrades have installed
