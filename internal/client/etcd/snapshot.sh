@@ -102,8 +102,9 @@ save() {
 	sync -- "$f" "$1" || exit 1
 	trap - EXIT
 	report "$f" ok "$output"
-	# Rotate only the files that follow quorate's naming scheme.
-	ls -1t -- "$1"/[0-9]*T[0-9]*Z*.db | tail -n +$(($2 + 1)) | while IFS= read -r old; do rm -f -- "$old" "$old.keys.tar"; done
+	# Rotate only the files that follow quorate's naming scheme. The new one may look the oldest if the clock was set back.
+	ls -1t -- "$1"/*.db | sed -nE '\,/[0-9]{8}T[0-9]{6}Z(-[0-9]+)?\.db$,p' | grep -vxF -- "$f" | tail -n +"$2" |
+		while IFS= read -r old; do rm -f -- "$old" "$old.keys.tar"; done
 }
 
 # list DIR READ(yes|no)

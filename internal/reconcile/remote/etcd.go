@@ -29,6 +29,23 @@ func StayingVoters(e Env, but model.HostID) (ids []model.HostID) {
 	return ids
 }
 
+// SaveSnapshot saves a snapshot on the first of the members' hosts that can hold one.
+func SaveSnapshot(ctx context.Context, e Env, members []model.HostID) error {
+	if len(members) == 0 {
+		return errors.New("a snapshot is required first, and no etcd member could be queried for one")
+	}
+	var errs []error
+	for _, id := range members {
+		snap, err := etcd.SaveSnapshot(ctx, e.On(id), e.Goal.Layout)
+		if err == nil {
+			e.Say("%s: snapshot %s (%s)", id, snap.Path, snap)
+			return nil
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
 // addedAsVoter reports whether the step's host has joined etcd as a voter, so that there may be neither quorum nor an API until it starts.
 func (e Env) addedAsVoter() bool {
 	return e.Have.JoinsAsVoter() && e.Have.Hosts[e.ID()].Etcd.Member.Is(model.Unstarted)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/etcd/drain"
@@ -13,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // RemoveMember removes a host from etcd's member list.
@@ -77,19 +79,13 @@ func (s RemoveMember) Do(ctx context.Context, e remote.Env) error {
 	if err != nil {
 		return err
 	}
-	snapshotHost := at
-	if voters := remote.StayingVoters(e, s.ID); len(voters) > 0 {
-		snapshotHost = voters[0] // not on a host that is being removed
+	voters := remote.StayingVoters(e, s.ID)
+	if len(voters) == 0 && e.On(at) != nil {
+		voters = append(voters, at)
 	}
-	h := e.On(snapshotHost)
-	if h == nil {
-		return fmt.Errorf("save a snapshot first: %s, the etcd leader, is not connected", snapshotHost)
-	}
-	snap, err := etcd.SaveSnapshot(ctx, h, e.Goal.Layout)
-	if err != nil {
+	if err := remote.SaveSnapshot(ctx, e, voters); err != nil {
 		return err
 	}
-	e.Say("%s: snapshot %s (%s)", snapshotHost, snap.Path, snap)
 	if e.Have.Hosts[s.ID].Etcd.Healthy.Is(true) && s.Want.Roles == 0 {
 		staying := lists.Where(drain.Balancers(e.Have, "", e.Goal.Layout, e.On), func(b drain.Balancer) bool {
 			return precond.Stays(e.Have.Hosts[model.HostID(b.Name())])
@@ -101,5 +97,11 @@ func (s RemoveMember) Do(ctx context.Context, e remote.Env) error {
 			return fmt.Errorf("transfer leadership before it is removed: %w", err)
 		}
 	}
-	return retryIfEarly(c.Remove(ctx, m.ID))
+	// Retry here, because each repetition of the step saves a snapshot, which pushes an older one off its host.
+	for begun := time.Now(); ; {
+		err := c.Remove(ctx, m.ID)
+		if !errors.Is(err, etcd.ErrNotSettled) || time.Since(begun) > time.Minute || !wait.Sleep(ctx, 250*time.Millisecond) {
+			return retryIfEarly(err)
+		}
+	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 
-	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/remote"
@@ -34,15 +33,11 @@ func (s Clean) seenElsewhere(ctx context.Context, e remote.Env) (mustGo []string
 		e.Goal.Layout.UnitPath(model.Etcd), e.Goal.Want.Name); err != nil {
 		return nil, remote.WithStderr(err)
 	}
-	for _, id := range remote.StayingVoters(e, s.ID) {
-		snap, err := etcd.SaveSnapshot(ctx, e.On(id), e.Goal.Layout)
-		if err == nil {
-			e.Say("%s: snapshot %s (%s)", id, snap.Path, snap)
-			return append(mustGo, "data"), nil
-		}
-		e.Say("%s: no snapshot was saved, so %s keeps its etcd data: %v", id, s.ID, err)
+	if err := remote.SaveSnapshot(ctx, e, remote.StayingVoters(e, s.ID)); err != nil {
+		e.Say("no snapshot was saved, so %s keeps its etcd data: %v", s.ID, err)
+		return mustGo, nil
 	}
-	return mustGo, nil
+	return append(mustGo, "data"), nil
 }
 
 // stopRemovedScript stops etcd if quorate wrote its unit. A removed member exits, and systemd would restart it throughout the snapshot.

@@ -2,11 +2,9 @@ package run
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/driver"
@@ -20,8 +18,8 @@ func (s Step) Do(ctx context.Context, e remote.Env) error {
 	if err := s.etcdSettled(ctx, e); err != nil {
 		return err
 	}
-	if s.saves {
-		if err := saveBefore(ctx, e); err != nil {
+	if s.saves { // the last resort once rollback is no longer possible
+		if err := remote.SaveSnapshot(ctx, e, remote.StayingVoters(e, "")); err != nil {
 			return err
 		}
 	}
@@ -65,19 +63,6 @@ func (s Step) etcdSettled(ctx context.Context, e remote.Env) error {
 	is, err := c.Status(ctx)
 	if err == nil && release.Minor(is.Version) >= 6 && !precond.SameMinor(is.Storage, is.Version) {
 		return fmt.Errorf("%w: its etcd %s still uses the previous minor version's storage format", remote.ErrNotYet, is.Version)
-	}
-	return err
-}
-
-// saveBefore saves an etcd snapshot before an upgrade, as the last resort once rollback is no longer possible.
-func saveBefore(ctx context.Context, e remote.Env) error {
-	voters := remote.StayingVoters(e, "")
-	if len(voters) == 0 {
-		return errors.New("a snapshot is required first, and no etcd member could be queried for one")
-	}
-	snap, err := etcd.SaveSnapshot(ctx, e.On(voters[0]), e.Goal.Layout)
-	if err == nil {
-		e.Say("%s: snapshot %s (%s)", voters[0], snap.Path, snap)
 	}
 	return err
 }
