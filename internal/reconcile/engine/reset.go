@@ -45,10 +45,17 @@ const longTime = 15 * time.Minute
 // Reset removes everything that quorate installed from the hosts, in parallel, and the cluster's state from
 // adopted hosts. A failure on one host does not stop the others.
 func (e *Engine) Reset(ctx context.Context, ids ...model.HostID) error {
+	file := e.observer.File
+	adopted, partial := file.Spec.Origins().Adopted(), len(ids) < len(file.SSHHosts())
 	title, end := "remove quorate's components", "the cluster has been removed from all its hosts"
-	var ob *observe.Observation
-	if e.observer.File.Spec.Origins().Adopted() {
+	if adopted {
 		title, end = "remove the cluster's components", "the cluster has been removed from its hosts; anything left in place is listed above"
+	}
+	if partial {
+		end = "the cluster has been removed from " + plan.Hosts(ids)
+	}
+	var ob *observe.Observation
+	if adopted || partial {
 		var err error
 		if ob, err = e.Observe(ctx); err != nil {
 			return err
@@ -68,7 +75,7 @@ func (e *Engine) Reset(ctx context.Context, ids ...model.HostID) error {
 			r := &running{about: about, begun: begun}
 			r.wait.command = func() string { return host.Running(ctx) }
 			wg.Go(func() { e.report(ctx, r) })
-			err := e.sweep(ctx, ob, id)
+			err := e.sweep(ctx, ob, id, ids)
 			if err == nil {
 				e.tell(Event{Kind: StepDone, Step: &about, Took: seconds.Seconds(time.Since(begun))})
 				return
@@ -87,14 +94,19 @@ func (e *Engine) Reset(ctx context.Context, ids ...model.HostID) error {
 	return nil
 }
 
-// sweep cleans up a host. ob is nil unless the cluster is adopted.
-func (e *Engine) sweep(ctx context.Context, ob *observe.Observation, id model.HostID) error {
+// sweep cleans up one of the hosts. ob is nil if they are all hosts of a cluster that quorate created.
+func (e *Engine) sweep(ctx context.Context, ob *observe.Observation, id model.HostID, hosts []model.HostID) error {
 	h, ok := e.observer.Hosts[id]
 	if !ok {
 		return errors.New("it is not connected")
 	}
-	ours := true
 	if ob != nil {
+		if other := observe.OtherHost(ob.Goal, id, ob.Facts[id]); other != "" && !slices.Contains(hosts, other) {
+			return fmt.Errorf("the machine at its address is %s, and was left alone; correct the addresses of both in the file", other)
+		}
+	}
+	file, ours := e.observer.File, true
+	if file.Spec.Origins().Adopted() {
 		if err := ob.Facts[id].Err; err != nil {
 			return err
 		}
@@ -103,7 +115,6 @@ func (e *Engine) sweep(ctx context.Context, ob *observe.Observation, id model.Ho
 			return err
 		}
 	}
-	file := e.observer.File
 	swept, err := nodes.Sweep(ctx, h, goal.LayoutOf(file), file.Metadata.Name, file.OriginOf(string(id), ours))
 	if swept.Kept != "" {
 		e.tell(kept(id, nodes.SweptFiles, swept.Kept))
