@@ -92,16 +92,15 @@ func (c *Client) Cordon(ctx context.Context, node string) (changed bool, err err
 	if err := c.get(ctx, NodePath(node), &n); err != nil {
 		return false, err
 	}
-	whose := n.Annotations[leavingKey]
-	if whose == "" && n.Spec.Unschedulable {
-		whose = bySomebody
+	whose := byUs
+	if n.Spec.Unschedulable {
+		whose = cmp.Or(n.Annotations[leavingKey], bySomebody)
 	}
-	whose = cmp.Or(whose, byUs)
 	if n.Spec.Unschedulable && n.Annotations[leavingKey] == whose {
 		return false, nil
 	}
 	return true, c.MergePatch(ctx, NodePath(node), map[string]any{
-		"metadata": map[string]any{"annotations": map[string]any{leavingKey: whose}},
+		"metadata": map[string]any{"annotations": map[string]any{leavingKey: whose, givenUpKey: nil}},
 		"spec":     map[string]any{"unschedulable": true},
 	})
 }

@@ -184,6 +184,9 @@ func (s DeleteNode) Do(ctx context.Context, e remote.Env) error {
 	if err := c.DeleteNode(ctx, string(s.ID)); err != nil {
 		return err
 	}
+	if h := e.Have.Hosts[s.ID]; !s.drained && h.Up() && !h.Clean.Is(true) {
+		return nil // their containers may run until the cleanup, and must not be replaced yet
+	}
 	if err := c.DeletePodsOn(ctx, string(s.ID)); err != nil {
 		e.Say("leaving the remaining pods of %s to the garbage collector: %v", s.ID, err)
 	}

@@ -44,6 +44,9 @@ func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) 
 	case v == model.Etcd && mayRejectAPIServers(c, desired):
 		return "etcd after " + release.EtcdForOldClusters + " may reject API servers before " + release.ValidEtcdAuthority.String()
 	case !ChangesMinor(have, want, v), back && canRollBack(c, have, want, v):
+	case back && nextMinor(desired, is) && len(unqueried(c, v)) > 0:
+		return "a rollback needs a host that still runs the older minor version, and " + model.Join(unqueried(c, v), ", ") +
+			" could not be queried"
 	case back && v == model.Etcd:
 		return "quorate does not roll back to an older minor version once all members are upgraded"
 	case back && v == model.Containerd:
@@ -62,6 +65,14 @@ func refusedVersion(c model.Cluster, have, want *model.Host, v model.Component) 
 		return "the next minor version requires " + release.EtcdLeaves(is) + " or newer first"
 	}
 	return ""
+}
+
+// unqueried returns the unreachable hosts whose versions decide whether a component can roll back.
+func unqueried(c model.Cluster, v model.Component) []model.HostID {
+	return lists.Where(c.Critical(), func(id model.HostID) bool {
+		h := c.Hosts[id]
+		return !h.Up() && (v == model.Etcd && h.Roles.Has(model.EtcdHost) || product(v) == kubernetes && h.Roles.Has(model.ControlPlane))
+	})
 }
 
 func mayRejectAPIServers(c model.Cluster, etcd string) bool {
@@ -85,7 +96,10 @@ func RollsBack(have, want *model.Host, v model.Component) bool {
 func canRollBack(c model.Cluster, have, want *model.Host, v model.Component) bool {
 	desired := want.Components[v].Version
 	mixed := func(of model.Component) bool {
-		_, is := Anyone(c, func(h model.Host) bool { return SameMinor(h.Components[of].Version, desired) })
+		_, is := Anyone(c, func(h model.Host) bool {
+			removed := h.Etcd.Member.Is(model.NoMember) && (of == model.Etcd || h.Departed.Is(true)) // the upgrade did not wait for it
+			return !removed && SameMinor(h.Components[of].Version, desired)
+		})
 		return is
 	}
 	switch {

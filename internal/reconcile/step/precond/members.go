@@ -99,5 +99,7 @@ func Demoted(have, want *model.Host) bool {
 		have.Components[model.APIServer].Disk.Not("")) {
 		return true
 	}
-	return !want.Roles.Has(model.EtcdHost) && (have.Etcd.Member.Not(model.NoMember) || have.Etcd.Data.Is(true) || have.Runs(model.Etcd))
+	// On a host that never had a member, data in etcd's directory is someone else's.
+	data := have.Etcd.Data.Is(true) && (!have.Etcd.Bootstrapped.Is(false) || have.Components[model.Etcd].Disk.Not(""))
+	return !want.Roles.Has(model.EtcdHost) && (have.Etcd.Member.Not(model.NoMember) || data || have.Runs(model.Etcd))
 }

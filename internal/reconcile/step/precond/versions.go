@@ -80,11 +80,20 @@ func (o Host) DrainsFirst(c model.Cluster, h *model.Host) bool {
 }
 
 // BeginsUpgrade reports whether a step changes the version of the cluster's first API server or etcd member, which calls for a snapshot.
-// It is false if etcd is not serving.
+// So does the first one that joins with a new version. It is false if etcd is not serving.
 func BeginsUpgrade(c model.Cluster, have, want *model.Host, v model.Component) bool {
-	if !Changes(have, want, v) || !(v == model.APIServer && (have.Ready.Is(true) || Votes(*have)) || v == model.Etcd && Votes(*have)) {
+	if v != model.APIServer && v != model.Etcd {
 		return false
 	}
-	_, begun := Anyone(c, func(h model.Host) bool { return h.Components[v].Version == want.Components[v].Version })
+	servesOld := func(h model.Host) bool {
+		return Changes(&h, want, v) && (Votes(h) || v == model.APIServer && h.Ready.Is(true))
+	}
+	joins := have.Components[v].Disk.Is("") && (v == model.APIServer || have.Etcd.Member.Is(model.Learner))
+	if _, others := Anyone(c, servesOld); !servesOld(*have) && !(joins && others) {
+		return false
+	}
+	_, begun := Anyone(c, func(h model.Host) bool {
+		return h.Components[v].Version == want.Components[v].Version && !h.Components[v].Disk.Is("")
+	})
 	return !begun
 }

@@ -38,7 +38,7 @@ func Behind(have, want model.Cluster) model.Cluster {
 func DrainRule(have, want model.Cluster) (steps []plan.Step) {
 	var closed, open []model.HostID
 	for _, id := range want.Order() {
-		if h := have.Hosts[id]; h.Up() && h.Node.Registered.Is(true) && h.Node.Configured.Is(false) {
+		if h := have.Hosts[id]; (h.Up() || h.Node.Drained.Is(true)) && h.Node.Registered.Is(true) && h.Node.Configured.Is(false) {
 			closed = append(closed, id)
 		} else if precond.HostOf(want, id).DrainsFirst(have, &h) {
 			open = append(open, id)
