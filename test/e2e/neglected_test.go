@@ -71,6 +71,7 @@ func (c *cluster) rescue(t *testing.T) {
 	b.awaitHistory(t, b.hasBackup(t))
 	run(t, c.dir, b.command("verify", "prod")...).want(t, 0)
 	c.restoresInPlace(t, "cp1")
+	c.nothingToDo(t)
 }
 
 func (c *cluster) outgrow(t *testing.T) {

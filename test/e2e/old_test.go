@@ -41,7 +41,6 @@ func (c *cluster) restoresInPlace(t *testing.T, host string) {
 	snapshot := strings.TrimSpace(run(t, c.dir, "etcd", "snapshot", "save").want(t, 0).out)
 	c.kubectlOn(t, host, "create", "configmap", "later")
 	run(t, c.dir, "etcd", "restore", snapshot, "--yes").want(t, 0)
-	c.nothingToDo(t)
 	if list := c.kubectlOn(t, host, "get", "configmaps", "-o", "name"); strings.Contains(list, "later") || !strings.Contains(list, "earlier") {
 		t.Errorf("%s does not have the snapshot's data:\n%s", host, list)
 	}
@@ -100,6 +99,7 @@ func (c *cluster) replacesFirstAndShrinks(t *testing.T) {
 	c.probed(t)
 	c.voters(t, "cp2")
 	c.restoresInPlace(t, "cp2")
+	c.nothingToDo(t)
 	c.podsWork(t, "cp2", "w1")
 }
 
@@ -136,4 +136,7 @@ func testOldInPlace(t *testing.T, c *cluster) {
 	c.runsVersion(t, "cp1", "v1.23.6")
 	c.podsWork(t, "cp1", "w1")
 	c.restoresInPlace(t, "cp1")
+	c.plan(t).want(t, 3).says(t, "Docker") // the file still asks for 1.25
+	c.version(t, "v1.23.6")
+	c.nothingToDo(t)
 }
