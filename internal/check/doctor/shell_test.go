@@ -9,6 +9,5 @@ import (
 )
 
 func TestShellcheck(t *testing.T) {
-	shelltest.Check(t, layout.Systemd().Script(service.LogsScript+faultsText+lookText))
-	shelltest.Check(t, layout.Systemd().Script(processesText))
+	shelltest.Check(t, layout.Systemd().Script(service.LogsScript+faultsText+lookText), layout.Systemd().Script(processesText))
 }
