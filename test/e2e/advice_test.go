@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -20,6 +21,8 @@ type accident struct {
 	afterwards  func(*testing.T, *cluster) // optional: checks the repaired cluster
 }
 
+var accidents = slices.Concat(planAccidents, filesAccidents, resetAccidents, writesAccidents)
+
 // by returns a function that runs a script on a host, in which k is kubectl.
 func by(host, script string) func(*testing.T, *cluster) {
 	return func(t *testing.T, c *cluster) {
@@ -29,7 +32,7 @@ func by(host, script string) func(*testing.T, *cluster) {
 }
 
 // survives returns a scenario that causes each accident in turn, and follows doctor's advice.
-func survives(kind string, accidents []accident) func(*testing.T, *cluster) {
+func survives(kind string) func(*testing.T, *cluster) {
 	return func(t *testing.T, c *cluster) {
 		c.admin(t)
 		for _, a := range accidents {
