@@ -78,10 +78,34 @@ func (s *Seen) hungRuntime(id model.HostID) []fault {
 	}
 	unit := s.Goal.LayoutOn(id).Unit(model.Containerd)
 	return []fault{{problem: unit + " accepted a connection but did not respond within 5 s", noPods: true, inRuntime: true,
-		fix: "if this persists, run `systemctl restart " + unit + "`",
-		fails: func(p planned) bool {
-			return p.Kind == "images" || p.Kind == "drain" || p.starts(model.Kubelet) || p.anyPod(p.starts)
-		}}}
+		fix:   "if this persists, run `systemctl restart " + unit + "`",
+		fails: planned.needsRuntime}}
+}
+
+// worded returns a fault with the words that a check has for a host.
+func worded(check func(say), id model.HostID, f fault) (faults []fault) {
+	check(func(on model.HostID, fix, format string, args ...any) {
+		if f.problem, f.fix = fmt.Sprintf(format, args...), fix; on == id {
+			faults = append(faults, f)
+		}
+	})
+	return faults
+}
+
+// unusableRuntime returns the fault of a runtime that hangs, or that does not serve CRI and is not quorate's to configure.
+func (s *Seen) unusableRuntime(id model.HostID) []fault {
+	if s.process(id, "cri") == "" || !s.Goal.Host(id).Services[model.Containerd].IsAdopted() {
+		return s.hungRuntime(id)
+	}
+	return worded(s.withoutCRI, id, fault{noPods: true, inRuntime: true, fails: planned.needsRuntime})
+}
+
+// lostKubeconfigFlag returns the fault of a kubelet that would start without an API server. Other flags may have been removed on purpose.
+func (s *Seen) lostKubeconfigFlag(id model.HostID) []fault {
+	if p := s.processes[id]; p == nil || !slices.Contains(p.lostFlags, "kubeconfig") {
+		return nil
+	}
+	return worded(s.kubeletFlags, id, fault{fails: func(p planned) bool { return p.starts(model.Kubelet) }})
 }
 
 // swap reports swap on a node whose kubelet refuses it. A kubelet that is running keeps running.

@@ -17,7 +17,8 @@ import (
 // hostFaults are the checks that can refuse a step, by name. Those that need only the observation, such as the clock, are preconditions of
 // the steps, and those that concern new pods are in AssessEvictions.
 var hostFaults = map[string]func(*Seen, model.HostID) []fault{
-	"disk": (*Seen).fullDisks, "runtime": (*Seen).hungRuntime, "swap": (*Seen).swap, "cgroup-driver": (*Seen).cgroupDriver,
+	"disk": (*Seen).fullDisks, "runtime": (*Seen).unusableRuntime, "swap": (*Seen).swap, "cgroup-driver": (*Seen).cgroupDriver,
+	"files": (*Seen).lostKubeconfigFlag,
 }
 
 // planned is a step, with the state of its host.
@@ -45,6 +46,10 @@ func stepsOn(p plan.Plan, id model.HostID) (steps []planned) {
 func (p planned) starts(v model.Component) bool { return p.after.Runs(v) && !p.during.Runs(v) }
 
 func (p planned) restarts(v model.Component) bool { return p.starts(v) && p.before.Runs(v) }
+
+func (p planned) needsRuntime() bool {
+	return p.Kind == "images" || p.Kind == "drain" || p.starts(model.Kubelet) || p.anyPod(p.starts)
+}
 
 // anyPod reports whether so holds for a component that is a static pod.
 func (p planned) anyPod(so func(model.Component) bool) bool {
@@ -93,17 +98,19 @@ func Examine(ctx context.Context, ob *observe.Observation, hosts map[model.HostI
 	ids := lists.Where(ob.LoggedIn(), func(id model.HostID) bool {
 		return (changed[id] || drains) && hosts[id] != nil && (ob.Facts[id].Marker != "" || ob.Have.Hosts[id].Origin.Found())
 	})
-	replies, errs := make([]host.Reply, len(ids)), make([]error, len(ids))
+	s := &Seen{Observation: ob, hosts: map[model.HostID]host.Reply{}, processes: map[model.HostID]*processes{}}
+	replies, running, errs := make([]host.Reply, len(ids)), make([]*processes, len(ids)), make([]error, len(ids))
 	host.Each(ids, func(i int, id model.HostID) {
 		script := host.Script{What: "check disks and the runtime", Text: ob.Goal.LayoutOn(id).Script(faultsText + "frame_end\n")}
-		replies[i], errs[i] = host.Inspect(ctx, hosts[id], script)
+		if replies[i], errs[i] = host.Inspect(ctx, hosts[id], script); errs[i] == nil && ob.Have.Hosts[id].Origin.Found() {
+			running[i], errs[i] = s.queryProcesses(ctx, hosts[id], id)
+		}
 	})
-	s := &Seen{Observation: ob, hosts: map[model.HostID]host.Reply{}}
 	for i, id := range ids {
 		if errs[i] != nil {
 			s.unknown = append(s.unknown, "the disks and the runtime of "+string(id)+" could not be checked: "+host.Reason(errs[i], string(id)))
 		} else {
-			s.hosts[id] = replies[i]
+			s.hosts[id], s.processes[id] = replies[i], running[i]
 		}
 	}
 	return s

@@ -70,6 +70,18 @@ func TestFaultsRefuseOnlyTheStepsThatWouldFail(t *testing.T) {
 	}
 }
 
+func TestKubeletWithoutItsDropInIsNotRestarted(t *testing.T) {
+	have := steptest.Made("cp1", "w1")
+	have.Edit("w1", func(h *model.Host) { h.Components[model.Kubelet].Running = model.Is(model.Older) })
+	p, s := plan.Make(have, steptest.Want("cp1", "w1"), step.Rules()), examined(have, "w1")
+	for flag, want := range map[string]int{"kubeconfig": 1, "v": 0} {
+		s.processes = map[model.HostID]*processes{"w1": {lostFlags: []string{flag}}}
+		if refused := s.Refusals(p, nil); len(refused) != want {
+			t.Errorf("without --%s: %v", flag, refused)
+		}
+	}
+}
+
 // rejecting is an API server with a pod on w2 and a webhook without endpoints. Dry runs fail with this message.
 type rejecting string
 
