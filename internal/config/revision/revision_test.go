@@ -104,6 +104,16 @@ func TestFileStoredByAnEarlierRelease(t *testing.T) {
 	}
 }
 
+func TestDirectoryOfACopyIsNoChange(t *testing.T) {
+	const text = "spec: {patchesFolder: /ann/patches, network: {cni: /ann/cni.yaml}, loadBalancer: {vip: {passwordFile: /ann/vrrp}}}"
+	s := Stored{File: []byte(text), Written: hour(2)}
+	for word, older := range map[string]bool{"ann": false, "cni.yaml": true} {
+		if got := s.Compare([]byte(strings.ReplaceAll(text, word, "bob")), Source{Modified: hour(1)}); (got.Evidence != "") != older {
+			t.Errorf("with %s replaced: %q", word, got)
+		}
+	}
+}
+
 func TestHistoryIsLimited(t *testing.T) {
 	if n := len(applied(strings.Split(strings.Repeat("ann: a;ann: b;", maxRevisions), ";")...).revisions()); n != maxRevisions {
 		t.Errorf("%d revisions", n)

@@ -3,6 +3,7 @@ package revision
 import (
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -16,6 +17,9 @@ type settings map[string]string
 
 // listed is the value of an item of a list.
 const listed = "+"
+
+// localPaths are stored with the directory of the copy that was applied, which is not a difference between two copies.
+var localPaths = []string{"spec.network.cni", "spec.patchesFolder", "spec.loadBalancer.vip.passwordFile"}
 
 // settingsOf needs no schema, because the file may be from another release. An invalid file has no settings.
 func settingsOf(file []byte) settings {
@@ -42,6 +46,9 @@ func (s settings) add(key string, value any) {
 			s[fmt.Sprintf("%s[%v]", key, item)] = listed
 		}
 	default:
+		if slices.Contains(localPaths, key) {
+			value = filepath.Base(fmt.Sprint(value))
+		}
 		s[key] = Digest(fmt.Append(nil, value))
 	}
 }
