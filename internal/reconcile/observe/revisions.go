@@ -7,10 +7,10 @@ import (
 )
 
 // InClusterTime converts a source's times to the clock of a control plane node, because the operators' clocks may differ. A small
-// offset may be an error of measurement, and is ignored.
+// offset may be an error of measurement, and is ignored. So is a node whose clock is wrong, which the file may be about to remove.
 func (o *Observation) InClusterTime(s revision.Source) revision.Source {
 	for _, id := range o.Have.Critical() {
-		if f := o.Facts[id]; f.Err == nil {
+		if f := o.Facts[id]; f.Err == nil && !ClockSkewed(f.Offset) {
 			if f.Offset.Abs() > 2*time.Second {
 				s.Read, s.Modified = s.Read.Add(f.Offset), s.Modified.Add(f.Offset)
 			}
