@@ -15,7 +15,7 @@ import (
 )
 
 const updateFile = "update the file first: `kubectl -n kube-system get configmap quorate-cluster -o 'jsonpath={.data.cluster\\.yaml}'` " +
-	"prints the last applied one; or, to revert those changes, pass --accept-revert to apply"
+	"prints the last applied one; or, to revert those changes, run `quorate apply --accept-revert`"
 
 // holdOlderFile says whose changes a plan reverts, and blocks it if the file seems to be an older copy.
 func (o Operation) holdOlderFile(ob *observe.Observation, p *plan.Plan) {
@@ -29,7 +29,7 @@ func (o Operation) holdOlderFile(ob *observe.Observation, p *plan.Plan) {
 	}
 	store := addons.Addon{Name: goal.ClusterAddon}.About()
 	store.Host = ob.Goal.Want.Critical()[0]
-	text := strings.Join(append(found.Reverts, "this file seems to be an older copy: "+found.Evidence, updateFile), "\n    ")
+	text := strings.Join(append(found.Reverts, "this file seems to be an older copy: "+found.Evidence), "\n    ") + "; " + updateFile
 	p.Blocked = append(p.Blocked, plan.Refused{Step: store, Err: plan.OperatorError{Err: errors.New(text)}})
 }
 

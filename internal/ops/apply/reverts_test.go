@@ -20,7 +20,8 @@ func TestOlderFileNeedsConsent(t *testing.T) {
 	op := Operation{Engine: &engine.Engine{Source: revision.Source{Modified: time.Now().Add(-time.Hour)}}}
 	p := plan.Plan{Stages: []plan.Stage{{}}}
 	op.holdOlderFile(ob, &p)
-	testenv.Contains(t, p.Text(), "removes the host cp4", "an older copy", "--accept-revert", "risk: reverts newer changes; blocked: 1 step")
+	testenv.Contains(t, p.Text(), "removes the host cp4", "an older copy", "UTC; update the file", "--accept-revert",
+		"risk: reverts newer changes; blocked: 1 step")
 	op.AcceptRevert, p.Blocked = true, nil
 	if op.holdOlderFile(ob, &p); len(p.Blocked) > 0 || !strings.Contains(p.Text(), "note: this file would revert") {
 		t.Error(p.Text())
