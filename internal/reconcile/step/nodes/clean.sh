@@ -81,8 +81,9 @@ private() { grep -rlsE -e '-----BEGIN ([A-Z]+ )?PRIVATE KEY-----' -e 'client-key
 # is_own_key FILE: succeeds if the file, or the one that it is a backup of, was generated for the cluster. Any other may be the only copy.
 is_own_key() {
 	[ -z "$found" ] || { is_kubeadm_key "$1"; return; }
+	case $1 in *"$AT_ENCRYPTION") return 0 ;; esac
 	case ${1##*"$AT_PKI"/} in
-	ca.key | sa.key | encryption.yaml | etcd/*.key | apiserver.key | apiserver-*-client.key | front-proxy-*.key) return 0 ;;
+	ca.key | sa.key | etcd/*.key | apiserver.key | apiserver-*-client.key | front-proxy-*.key) return 0 ;;
 	controller-manager-*.key | scheduler-*.key | kubelet-server.key | kube-proxy-client.key) return 0 ;;
 	esac
 	case ${1##*"$AT_KUBERNETES"/} in
@@ -101,6 +102,8 @@ keys_here() {
 # destroy_keys: destroys the host's keys, and their copies in backups. A backup with another cluster's CA loses only this cluster's keys.
 destroy_keys() {
 	destroyed=0
+	# A copy under another name, such as admin.conf.bak, gives the same access.
+	[ -n "$found" ] || to_destroy=$to_destroy$(keys_here | while IFS= read -r f; do sha256sum <"$f"; done | cut -c 1-64 | tr '\n' ' ')
 	while IFS= read -r f; do [ -z "$f" ] || destroy "$f"; done <<-END
 		$(keys_here)
 	END
@@ -119,6 +122,12 @@ destroy_keys() {
 		if tar -xOf "$f" "${AT_CA_KEY#/}" 2>/dev/null | must_destroy; then destroy "$f"; else echo "left $f: it holds other keys"; fi
 	done
 	[ $destroyed = 0 ] || echo "destroyed $destroyed files with keys"
+}
+
+# report_keys: reports the keys that were backed up rather than destroyed. On an adopted host, report_leftovers covers kubeadm's directory.
+report_keys() {
+	{ [ -n "$found" ] || private "$kept$AT_KUBERNETES"; private "$kept$AT_CONFIG"; private "$kept$AT_PROGRAMS"; } |
+		sed 's/.*/left &, a key that may be the only copy: destroy it if you no longer need it/'
 }
 
 # remove_copies: removes the services' copies of root-owned files, and the users that quorate created for them.
@@ -288,6 +297,7 @@ for f in $AT_COMMANDS/* $AT_OPT_COMMANDS/*; do case $(readlink "$f") in $AT_VERS
 rmdir $AT_OPT_COMMANDS 2>/dev/null
 [ -n "$found" ] || rm -rf $AT_KUBE_PROXY
 back_up_others $AT_CONFIG $AT_PROGRAMS
+case $to_destroy in *[0-9a-f]*) [ -z "$kept" ] || report_keys ;; esac
 rm -rf $AT_PROGRAMS $AT_STORE $AT_POD_LOGS $AT_CONTAINER_LOGS \
 	$AT_STAGE $AT_ETCD_BOOTSTRAP $AT_ROUTES_RUN $AT_HAPROXY_RUN $AT_KEEPALIVED_RUN $AT_FRONT_DOOR_RUN ${AT_BALANCER_LEAVING%/*} $AT_API_SERVER_RUN \
 	$AT_CNI_STATE/networks/quorate $AT_CNI_STATE/results/quorate-* $AT_CONFLIST
@@ -295,8 +305,6 @@ if [ -n "$found" ]; then
 	report_leftovers
 else
 	if [ -z "$(mounts $AT_API_SERVER_LOGS /)" ]; then back_up $AT_API_SERVER_LOGS; else echo "left $AT_API_SERVER_LOGS: it has a mount"; fi
-	case $to_destroy in *[0-9a-f]*) [ -z "$kept" ] || private "$kept$AT_KUBERNETES" |
-		sed 's/.*/left &, a key that quorate did not make/' ;; esac
 	for d in $AT_CNI_STATE/networks $AT_CNI_STATE/results $AT_CNI_STATE/cache $AT_CNI_STATE \
 		$AT_CONTAINERD_OPT/bin $AT_CONTAINERD_OPT/lib $AT_CONTAINERD_OPT; do rmdir "$d" 2>/dev/null; done
 	report_cni

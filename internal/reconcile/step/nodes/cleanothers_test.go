@@ -14,12 +14,12 @@ import (
 )
 
 // cleanFiles runs the part of a cleanup that removes files, with all paths of the layout below a new directory. Each of the files holds a
-// private key. mount is a path that counts as a mount point, or "".
+// private key of its own, unless ".bak" marks it as a copy. mount is a path that counts as a mount point, or "".
 func cleanFiles(t *testing.T, of model.Origin, mount string, files ...string) (dir, output string, err error) {
 	t.Helper()
 	dir = testenv.Must(filepath.EvalSymlinks(t.TempDir()))
 	for _, f := range files {
-		testenv.CreateFile(t, dir+f, "-----BEGIN PRIVATE KEY-----\n", 0o600)
+		testenv.CreateFile(t, dir+f, "-----BEGIN PRIVATE KEY-----\n"+strings.ReplaceAll(f, ".bak", ""), 0o600)
 	}
 	testenv.WriteFile(t, dir+"/mountinfo", "1 1 0:1 / "+dir+mount+" rw\n", 0o600)
 	text := regexp.MustCompile(`(?m)^AT_\w+='.*'$`).ReplaceAllStringFunc(cleanScript(layout.Kubeadm(), of),
@@ -53,7 +53,8 @@ func TestCleanSparesTheUsersFiles(t *testing.T) {
 		"gone": {"/var/lib/kubelet/pods/1/volumes/token", "/var/lib/kubelet/pki/kubelet.key", "/var/lib/kubelet/config.yaml",
 			"/etc/quorate/cluster", "/etc/quorate/backup-s3", "/etc/quorate/haproxy/login.env", "/opt/quorate/bin/kubelet",
 			"/etc/kubernetes/admin.conf", "/etc/kubernetes/kube-proxy.conf", "/etc/kubernetes/pki/scheduler-server.key",
-			"/etc/kubernetes/pki/etcd/peer.key", "/etc/kubernetes/pki/.quorate-ca.key"},
+			"/etc/kubernetes/pki/etcd/peer.key", "/etc/kubernetes/pki/.quorate-ca.key", "/etc/kubernetes/pki/encryption.yaml",
+			"/etc/kubernetes/admin.conf.bak", "/etc/kubernetes/pki.bak/etcd/peer.key", "/etc/quorate/pods-unverified"},
 	}
 	var all []string
 	for _, files := range fates {
@@ -70,7 +71,8 @@ func TestCleanSparesTheUsersFiles(t *testing.T) {
 			}
 		}
 	}
-	testenv.Contains(t, output, "left /var/lib/kubelet/local volumes,", "/etc/kubernetes/pki/www.key, a key that")
+	testenv.Contains(t, output, "left /var/lib/kubelet/local volumes,", "/etc/kubernetes/pki/www.key, a key that",
+		"/opt/quorate/backup-key.txt, a key that")
 }
 
 // A mount may be storage that other hosts use too.

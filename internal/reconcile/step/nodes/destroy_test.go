@@ -60,7 +60,7 @@ func TestDestroyKeys(t *testing.T) {
 	text, _, _ = strings.Cut(text, "# remove_managed PATH")
 	text = "set -u\nfound=\nto_destroy=\" $* \"\ndie() { echo \"$1\" >&2; exit 1; }\nAT_KUBERNETES=" + kubernetes + " AT_PKI=" +
 		kubernetes + "/pki AT_CA_CERT=" + kubernetes +
-		"/pki/ca.crt AT_CA_KEY=" + kubernetes + "/pki/ca.key AT_KEPT=" + dir +
+		"/pki/ca.crt AT_CA_KEY=" + kubernetes + "/pki/ca.key AT_ENCRYPTION=" + kubernetes + "/pki/encryption.yaml AT_KEPT=" + dir +
 		"/kept AT_STATE=" + dir + " AT_SNAPSHOTS=" + dir + "/snapshots\n#" + text + "destroy_keys\n"
 	cmd := exec.Command("sh", append([]string{"-s"}, sums...)...)
 	cmd.Stdin = strings.NewReader(text)
