@@ -96,10 +96,7 @@ func RollsBack(have, want *model.Host, v model.Component) bool {
 func canRollBack(c model.Cluster, have, want *model.Host, v model.Component) bool {
 	desired := want.Components[v].Version
 	mixed := func(of model.Component) bool {
-		_, is := Anyone(c, func(h model.Host) bool {
-			removed := h.Etcd.Member.Is(model.NoMember) && (of == model.Etcd || h.Departed.Is(true)) // the upgrade did not wait for it
-			return !removed && SameMinor(h.Components[of].Version, desired)
-		})
+		_, is := Anyone(c, func(h model.Host) bool { return stillHas(h, of, desired) })
 		return is
 	}
 	switch {
@@ -115,11 +112,17 @@ func canRollBack(c model.Cluster, have, want *model.Host, v model.Component) boo
 	return false
 }
 
+// stillHas reports whether a host has a component of that minor version. A removed one does not count, because no upgrade waits for it.
+func stillHas(h model.Host, v model.Component, version string) bool {
+	removed := h.Etcd.Member.Is(model.NoMember) && (v == model.Etcd || h.Departed.Is(true))
+	return !removed && SameMinor(h.Components[v].Version, version)
+}
+
 // EndsRollback reports whether a step upgrades the last API server or etcd member that runs the old minor version.
 func (o Host) EndsRollback(c model.Cluster, have *model.Host, v model.Component) bool {
 	return (v == model.APIServer || v == model.Etcd) && ChangesMinor(have, o.Want, v) && !RollsBack(have, o.Want, v) &&
 		!slices.ContainsFunc(c.Critical(), func(id model.HostID) bool {
-			return id != o.ID && SameMinor(c.Hosts[id].Components[v].Version, have.Components[v].Version)
+			return id != o.ID && stillHas(c.Hosts[id], v, have.Components[v].Version)
 		})
 }
 

@@ -80,7 +80,7 @@ func (o Host) DrainsFirst(c model.Cluster, h *model.Host) bool {
 }
 
 // BeginsUpgrade reports whether a step changes the version of the cluster's first API server or etcd member, which calls for a snapshot.
-// So does the first one that joins with a new version. It is false if etcd is not serving.
+// So does the first one that joins with a new version, if a remaining member can hold the snapshot. It is false if etcd is not serving.
 func BeginsUpgrade(c model.Cluster, have, want *model.Host, v model.Component) bool {
 	if v != model.APIServer && v != model.Etcd {
 		return false
@@ -88,7 +88,8 @@ func BeginsUpgrade(c model.Cluster, have, want *model.Host, v model.Component) b
 	servesOld := func(h model.Host) bool {
 		return Changes(&h, want, v) && (Votes(h) || v == model.APIServer && h.Ready.Is(true))
 	}
-	joins := have.Components[v].Disk.Is("") && (v == model.APIServer || have.Etcd.Member.Is(model.Learner))
+	_, remains := Anyone(c, func(h model.Host) bool { return Votes(h) && h.Roles.Has(model.EtcdHost) })
+	joins := remains && have.Components[v].Disk.Is("") && (v == model.APIServer || have.Etcd.Member.Is(model.Learner))
 	if _, others := Anyone(c, servesOld); !servesOld(*have) && !(joins && others) {
 		return false
 	}

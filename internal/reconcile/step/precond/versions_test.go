@@ -27,6 +27,10 @@ func TestNewHostCanBeginAnUpgrade(t *testing.T) {
 			if got := BeginsUpgrade(c, &added, &want, v); got != (i == 1) {
 				t.Errorf("%s %s joins %s: %v", v, version, versions[0], got)
 			}
+			c.Edit("cp1", func(h *model.Host) { h.Roles = 0 })
+			if BeginsUpgrade(c, &added, &want, v) {
+				t.Errorf("%s %s requires a snapshot that no remaining member can hold", v, version)
+			}
 		}
 	}
 }
@@ -41,6 +45,9 @@ func TestRollbackNeedsAHostWithTheOldVersion(t *testing.T) {
 			c.Put("cp2", other)
 			if got := refusedVersions(c, &have, &old); (got == "") != (want == "") || !strings.Contains(got, want) {
 				t.Errorf("%s: %q, want %q", v, got, want)
+			}
+			if ends := On("cp1", &have).EndsRollback(c, &old, v); ends != (want != "") {
+				t.Errorf("%s: the plan warns: %v; a rollback is then refused with %q", v, ends, want)
 			}
 		}
 	}
