@@ -20,35 +20,36 @@ import (
 )
 
 // volatile are kinds that change constantly, or that an API server writes for itself.
-var volatile = []string{"events", "leases", "componentstatuses", "apiservices", "ipaddresses"}
+var volatile = []string{"/events", "/componentstatuses", "events.k8s.io/events", "coordination.k8s.io/leases",
+	"apiregistration.k8s.io/apiservices", "networking.k8s.io/ipaddresses"}
 
-// betaRoots serve the CronJobs and Ingresses of old clusters, and repeat kinds that other groups or versions have.
-var betaRoots = []string{"/apis/batch/v1beta1", "/apis/extensions/v1beta1"}
-
-// kinds returns the paths that list all stored objects. Objects of aggregated API servers are not in etcd.
-func kinds(ctx context.Context, api *kubeapi.Client) (paths []string, err error) {
+// kinds returns the path that lists each stored kind, by GROUP/RESOURCE. A group's preferred version may lack some of its kinds. Objects
+// of aggregated API servers are not in etcd, and the extensions group only repeats the kinds of others.
+func kinds(ctx context.Context, api *kubeapi.Client) (map[string]string, error) {
 	var groups metav1.APIGroupList
 	if err := api.Read(ctx, "/apis", nil, &groups); err != nil {
 		return nil, err
 	}
-	roots := []string{"/api/v1"}
+	type root struct{ group, path string }
+	roots := []root{{"", "/api/v1"}}
 	for _, g := range groups.Groups {
-		var by struct{ Spec struct{ Service *struct{} } }
-		_ = api.Read(ctx, "/apis/apiregistration.k8s.io/v1/apiservices/"+g.PreferredVersion.Version+"."+g.Name, nil, &by) // best effort
-		if by.Spec.Service == nil {
-			roots = append(roots, "/apis/"+g.PreferredVersion.GroupVersion)
+		for _, v := range g.Versions { // in order of preference
+			var by struct{ Spec struct{ Service *struct{} } }
+			_ = api.Read(ctx, "/apis/apiregistration.k8s.io/v1/apiservices/"+v.Version+"."+g.Name, nil, &by) // best effort
+			if by.Spec.Service == nil && g.Name != "extensions" {
+				roots = append(roots, root{g.Name, "/apis/" + v.GroupVersion})
+			}
 		}
 	}
-	roots = slices.DeleteFunc(roots, func(root string) bool { return slices.Contains(betaRoots, root) })
-	for _, root := range append(roots, betaRoots...) {
+	paths := map[string]string{}
+	for _, at := range roots {
 		var list metav1.APIResourceList
-		if err := api.Read(ctx, root, nil, &list); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := api.Read(ctx, at.path, nil, &list); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
 		for _, r := range list.APIResources {
-			repeated := slices.Contains(betaRoots, root) && slices.ContainsFunc(paths, func(p string) bool { return path.Base(p) == r.Name })
-			if slices.Contains(r.Verbs, "list") && !slices.Contains(volatile, r.Name) && !repeated {
-				paths = append(paths, root+"/"+r.Name)
+			if kind := at.group + "/" + r.Name; slices.Contains(r.Verbs, "list") && !slices.Contains(volatile, kind) && paths[kind] == "" {
+				paths[kind] = at.path + "/" + r.Name
 			}
 		}
 	}
@@ -79,27 +80,32 @@ func objects(ctx context.Context, api *kubeapi.Client, kind string) (map[string]
 
 // compare reads all restored objects, and compares them with the live cluster.
 func (r *Result) compare(ctx context.Context, restored, living *kubeapi.Client) error {
-	all, err := kinds(ctx, restored)
-	if r.Compared = living != nil; err == nil && r.Compared {
-		var more []string
-		more, err = kinds(ctx, living)
-		all = slices.Compact(slices.Sorted(slices.Values(append(all, more...))))
-	}
+	saved, err := kinds(ctx, restored)
 	if err != nil {
 		return err
 	}
-	for _, kind := range all {
-		then, err := objects(ctx, restored, kind)
+	var live map[string]string
+	if living != nil {
+		if live, err = kinds(ctx, living); err != nil {
+			r.Notes = append(r.Notes, "cannot tell what would be lost: "+err.Error())
+		}
+		r.Compared = err == nil
+	}
+	for kind, at := range live {
+		saved[kind] = cmp.Or(saved[kind], at)
+	}
+	for _, kind := range slices.Sorted(maps.Keys(saved)) {
+		then, err := objects(ctx, restored, saved[kind])
 		if err != nil && !strings.Contains(err.Error(), "conversion webhook") { // the webhook runs only in the cluster
 			r.Problems = append(r.Problems, fmt.Sprintf("%s in the snapshot cannot be read: %v", path.Base(kind), err))
 			continue
 		}
-		if r.Objects += len(then); kind == "/api/v1/secrets" {
+		if r.Objects += len(then); kind == "/secrets" {
 			r.Secrets = len(then)
 		}
 		now := then
 		if err == nil && r.Compared {
-			now, err = objects(ctx, living, kind)
+			now, err = objects(ctx, living, cmp.Or(live[kind], saved[kind]))
 		}
 		if err != nil {
 			r.Notes = append(r.Notes, fmt.Sprintf("%s were not compared: %v", path.Base(kind), err))
