@@ -14,5 +14,6 @@ func TestShellcheck(t *testing.T) {
 		at.Script(armScript),
 		at.Script(undoScript),
 		at.Script(hostInfoScript),
+		powerScript,
 	)
 }
