@@ -41,7 +41,7 @@ func (s PointAdmin) Interim(*model.Cluster) {}
 
 func (s PointAdmin) Do(ctx context.Context, e remote.Env) error {
 	at := e.Goal.Layout.PKI
-	for _, name := range []string{pki.AdminConf, pki.SuperAdminConf} {
+	for _, name := range []string{pki.SuperAdminConf, pki.AdminConf} { // only admin.conf is observed, so it comes last
 		path := at.ConfFile(name)
 		old, err := e.Host.ReadFile(ctx, path)
 		if errors.Is(err, fs.ErrNotExist) || err == nil && len(old) == 0 {
@@ -49,6 +49,9 @@ func (s PointAdmin) Do(ctx context.Context, e remote.Env) error {
 		}
 		if err != nil {
 			return err
+		}
+		if server, err := kubeconfig.Server(old); err == nil && s.Want.AdminServer.Is(server) {
+			continue
 		}
 		if len(slices.CompactFunc(edit.InAllEntries(old, edit.CAData), bytes.Equal)) > 1 { // the current context may be another cluster's
 			return fmt.Errorf("%s has clusters with different CAs; change the server in it manually", path)
