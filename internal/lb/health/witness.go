@@ -33,7 +33,7 @@ func (m *Machine) CutOff(name, reason string, now time.Time) Do {
 	return m.flush(now)
 }
 
-// allReported reports whether several backends respond, and all of those have just been reported.
+// allReported reports whether several backends have just been reported, and no other one is in rotation.
 func (m *Machine) allReported(now time.Time) bool {
 	reported := 0
 	for _, b := range m.backends {
@@ -41,6 +41,7 @@ func (m *Machine) allReported(now time.Time) bool {
 		case b.mode != Used || b.state == Gone || b.state == Barred:
 		case now.Before(b.doubted):
 			reported++
+		case b.state == NotReady: // reports about it are ignored
 		default:
 			return false
 		}

@@ -82,3 +82,14 @@ func TestAllReportedAndOneRecoversFirst(t *testing.T) {
 		t.Error("a later report about one server did not reset its sessions")
 	}
 }
+
+func TestAllReportedWhileOneIsNotReady(t *testing.T) {
+	w := newWorld(t, "a", "b", "c")
+	w.servers["c"].answer = Answer{Result: NotOK}
+	w.run(3 * time.Second)
+	w.cutOff("a", "b")
+	w.servers["b"].answer = lost
+	w.run(2*settings.CutOff + 500*time.Millisecond)
+	w.want("b", NotReady)
+	w.wantResets()
+}
