@@ -32,7 +32,7 @@ var TokenFlags = []string{"service-account-issuer", "api-audiences"}
 
 var (
 	unchanging = regexp.MustCompile(`(--(` + strings.ReplaceAll(strings.Join(TokenFlags, "|"), "-", "[-_]") +
-		`)["']?[=,\s\\]+(- +)?|image["']?[:= ]+)\\?["']?[^\s"']+`)
+		`)["']?[=,\s\\]+(- +)?|image["']?[:= ]+)\\?["']?[^\s"'-][^\s"']*`)
 	// anAddress matches an IP address, and what follows it if that is a port, or a peer URL as in etcd's --initial-cluster.
 	anAddress = regexp.MustCompile(`(\d+(?:\.\d+){3}|[0-9A-Fa-f]*(?::[0-9A-Fa-f]*){2,})(\]?:\d+|=http)?`)
 )

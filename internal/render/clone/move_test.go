@@ -81,6 +81,7 @@ func TestMovedEntryThatTheBlockHasToo(t *testing.T) {
 func TestMoveKeepsTokensValidAndImagesFound(t *testing.T) {
 	m := Moves{Own: reshuffled.All[0]}
 	for _, kept := range []string{
+		"- --api-audiences=\n    - ",
 		"--api-audiences=vault,https://10.0.0.1:6443 ",
 		"- --service-account-issuer\n    - https://10.0.0.1:6443\n    - ",
 		"--service_account_issuer \\\n  https://10.0.0.1:6443 ",
