@@ -82,30 +82,8 @@ func (s *Seen) hungRuntime(id model.HostID) []fault {
 		fails: planned.needsRuntime}}
 }
 
-// worded returns a fault with the words that a check has for a host.
-func worded(check func(say), id model.HostID, f fault) (faults []fault) {
-	check(func(on model.HostID, fix, format string, args ...any) {
-		if f.problem, f.fix = fmt.Sprintf(format, args...), fix; on == id {
-			faults = append(faults, f)
-		}
-	})
-	return faults
-}
-
-// unusableRuntime returns the fault of a runtime that hangs, or that does not serve CRI and is not quorate's to configure.
 func (s *Seen) unusableRuntime(id model.HostID) []fault {
-	if s.process(id, "cri") == "" || !s.Goal.Host(id).Services[model.Containerd].IsAdopted() {
-		return s.hungRuntime(id)
-	}
-	return worded(s.withoutCRI, id, fault{noPods: true, inRuntime: true, fails: planned.needsRuntime})
-}
-
-// lostKubeconfigFlag returns the fault of a kubelet that would start without an API server. Other flags may have been removed on purpose.
-func (s *Seen) lostKubeconfigFlag(id model.HostID) []fault {
-	if p := s.processes[id]; p == nil || !slices.Contains(p.lostFlags, "kubeconfig") {
-		return nil
-	}
-	return worded(s.kubeletFlags, id, fault{fails: func(p planned) bool { return p.starts(model.Kubelet) }})
+	return append(s.hungRuntime(id), s.withoutCRI(id)...)
 }
 
 // swap reports swap on a node whose kubelet refuses it. A kubelet that is running keeps running.

@@ -69,38 +69,42 @@ func (s *Seen) process(id model.HostID, frame string) string {
 }
 
 // withoutCRI reports a containerd that does not serve CRI, or will not after a restart. Docker's package installs such a configuration.
-func (s *Seen) withoutCRI(found say) {
-	for _, id := range s.LoggedIn() {
-		config, absent := s.process(id, "cri disabled"), s.process(id, "cri") != ""
-		if config == "" && !absent {
-			continue
-		}
-		unit := s.Goal.LayoutOn(id).Unit(model.Containerd)
-		restart := "run `systemctl restart " + unit + "`"
-		fix := "restore the previous file (a package may have kept it as .dpkg-old or .rpmsave), and then " + restart
-		if !s.Goal.Host(id).Services[model.Containerd].IsAdopted() {
-			fix = runApply
-		}
-		switch {
-		case config == "":
-			found(id, restart+"; or, if that does not help, look for \"failed to load plugin\" in its log", "%s does not serve CRI", unit)
-		case absent:
-			found(id, fix, "%s does not serve CRI, which %s disables", unit, config)
-		default:
-			found(id, fix, "%s disables CRI, so %s will not serve it after a restart", config, unit)
-		}
+func (s *Seen) withoutCRI(id model.HostID) []fault {
+	config, absent := s.process(id, "cri disabled"), s.process(id, "cri") != ""
+	if config == "" && !absent {
+		return nil
 	}
+	unit, adopted := s.Goal.LayoutOn(id).Unit(model.Containerd), s.Goal.Host(id).Services[model.Containerd].IsAdopted()
+	restart := "run `systemctl restart " + unit + "`"
+	f := fault{fix: runApply, noPods: adopted && absent, inRuntime: config == "",
+		fails: func(p planned) bool { return adopted && (absent && p.needsRuntime() || p.starts(model.Containerd)) }}
+	if adopted {
+		f.fix = "restore the previous file (a package may have kept it as .dpkg-old or .rpmsave), and then " + restart
+	}
+	switch {
+	case config == "":
+		f.problem, f.fix = unit+" does not serve CRI", restart+`; or, if that does not help, look for "failed to load plugin" in its log`
+	case absent:
+		f.problem = fmt.Sprintf("%s does not serve CRI, which %s disables", unit, config)
+	default:
+		f.problem = fmt.Sprintf("%s disables CRI, so %s will not serve it after a restart", config, unit)
+	}
+	return []fault{f}
 }
 
-// kubeletFlags reports an adopted kubelet whose drop-in or environment file was replaced or deleted.
-func (s *Seen) kubeletFlags(found say) {
-	for _, id := range s.LoggedIn() {
-		if p := s.processes[id]; p != nil && len(p.lostFlags) > 0 {
-			found(id, "unless that is intended, restore its drop-in (usually 10-kubeadm.conf) or environment file; then run "+
-				"`systemctl daemon-reload` and `systemctl restart "+s.Goal.LayoutOn(id).Unit(model.Kubelet)+"`",
-				"the kubelet's unit no longer sets --%s", strings.Join(p.lostFlags, ", --"))
-		}
+// kubeletFlags reports an adopted kubelet whose drop-in or environment file was replaced or deleted. Only the loss of --kubeconfig
+// refuses a step, because other flags may have been removed on purpose.
+func (s *Seen) kubeletFlags(id model.HostID) []fault {
+	p := s.processes[id]
+	if p == nil || len(p.lostFlags) == 0 {
+		return nil
 	}
+	return []fault{{problem: "the kubelet's unit no longer sets --" + strings.Join(p.lostFlags, ", --"),
+		fix: "unless that is intended, restore its drop-in (usually 10-kubeadm.conf) or environment file; then run " +
+			"`systemctl daemon-reload` and `systemctl restart " + s.Goal.LayoutOn(id).Unit(model.Kubelet) + "`",
+		fails: func(step planned) bool {
+			return slices.Contains(p.lostFlags, "kubeconfig") && step.starts(model.Kubelet)
+		}}}
 }
 
 // kubeletVersions reports a kubelet that the version skew policy does not allow with any of the API servers.

@@ -18,7 +18,7 @@ import (
 // the steps, and those that concern new pods are in AssessEvictions.
 var hostFaults = map[string]func(*Seen, model.HostID) []fault{
 	"disk": (*Seen).fullDisks, "runtime": (*Seen).unusableRuntime, "swap": (*Seen).swap, "cgroup-driver": (*Seen).cgroupDriver,
-	"files": (*Seen).lostKubeconfigFlag,
+	"files": (*Seen).kubeletFlags,
 }
 
 // planned is a step, with the state of its host.
@@ -102,7 +102,8 @@ func Examine(ctx context.Context, ob *observe.Observation, hosts map[model.HostI
 	replies, running, errs := make([]host.Reply, len(ids)), make([]*processes, len(ids)), make([]error, len(ids))
 	host.Each(ids, func(i int, id model.HostID) {
 		script := host.Script{What: "check disks and the runtime", Text: ob.Goal.LayoutOn(id).Script(faultsText + "frame_end\n")}
-		if replies[i], errs[i] = host.Inspect(ctx, hosts[id], script); errs[i] == nil && ob.Have.Hosts[id].Origin.Found() {
+		adopted := ob.Have.Hosts[id].Origin.Found() || ob.Goal.Host(id).Services[model.Containerd].IsAdopted()
+		if replies[i], errs[i] = host.Inspect(ctx, hosts[id], script); errs[i] == nil && adopted {
 			running[i], errs[i] = s.queryProcesses(ctx, hosts[id], id)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
@@ -78,6 +79,30 @@ func TestKubeletWithoutItsDropInIsNotRestarted(t *testing.T) {
 		s.processes = map[model.HostID]*processes{"w1": {lostFlags: []string{flag}}}
 		if refused := s.Refusals(p, nil); len(refused) != want {
 			t.Errorf("without --%s: %v", flag, refused)
+		}
+	}
+}
+
+func TestAdoptedRuntimeWithoutCRI(t *testing.T) {
+	disabled := []string{"cri disabled", "/c.toml"}
+	for _, c := range []struct {
+		restarted model.Component
+		sections  []string
+		refused   int
+	}{
+		{model.Kubelet, []string{"cri", "absent"}, 1},
+		{model.Containerd, []string{"cri", "absent"}, 0},
+		{model.Kubelet, disabled, 0},
+		{model.Containerd, disabled, 1},
+	} {
+		have := steptest.Made("cp1", "w1")
+		have.Edit("w1", func(h *model.Host) { h.Components[c.restarted].Running = model.Is(model.Older) })
+		p, s := plan.Make(have, steptest.Want("cp1", "w1"), step.Rules()), examined(have, "w1", c.sections...)
+		s.processes = map[model.HostID]*processes{"w1": {Reply: s.hosts["w1"]}}
+		managed := s.Refusals(p, nil)
+		s.Goal.Hosts["w1"].Services[model.Containerd] = &service.Service{Kind: service.Adopted{}}
+		if adopted := s.Refusals(p, nil); len(managed) > 0 || len(adopted) != c.refused {
+			t.Errorf("%+v: refused %v if managed, %v if adopted", c, managed, adopted)
 		}
 	}
 }
