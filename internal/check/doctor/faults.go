@@ -28,6 +28,7 @@ const (
 // fault is a finding on a host that matters to a plan.
 type fault struct {
 	problem, fix string
+	check        string             // its name in hostFaults
 	fails        func(planned) bool // whether a step on the host would fail, or stop something that cannot start again
 	noPods       bool               // the node cannot run new pods
 	inRuntime    bool               // a plan that restarts the container runtime may repair it

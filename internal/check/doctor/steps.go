@@ -2,7 +2,7 @@ package doctor
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -126,7 +126,10 @@ func (s *Seen) lasting(p plan.Plan, id model.HostID, ignored []string) (faults [
 		return nil
 	}
 	for _, name := range lists.Without(slices.Sorted(maps.Keys(hostFaults)), ignored) {
-		faults = append(faults, hostFaults[name](s, id)...)
+		for _, f := range hostFaults[name](s, id) {
+			f.check = name
+			faults = append(faults, f)
+		}
 	}
 	return slices.DeleteFunc(faults, func(f fault) bool {
 		return f.inRuntime && slices.ContainsFunc(stepsOn(p, id), func(step planned) bool { return step.starts(model.Containerd) })
@@ -138,7 +141,8 @@ func (s *Seen) Refusals(p plan.Plan, ignored []string) (refused []plan.Refused) 
 	for _, id := range s.LoggedIn() {
 		for _, f := range s.lasting(p, id, ignored) {
 			if step, fails := lists.Find(stepsOn(p, id), f.fails); fails {
-				refused = append(refused, plan.Refused{Step: step.About, Err: plan.OperatorError{Err: errors.New(f.problem + "; " + f.fix)}})
+				err := fmt.Errorf("%s; %s (apply skips this check with --ignore-host-checks %s)", f.problem, f.fix, f.check)
+				refused = append(refused, plan.Refused{Step: step.About, Err: plan.OperatorError{Err: err}})
 			}
 		}
 	}

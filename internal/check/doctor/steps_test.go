@@ -66,7 +66,7 @@ func TestFaultsRefuseOnlyTheStepsThatWouldFail(t *testing.T) {
 		case len(p.Stages) == 0, (len(refused) > 0) != (c.check != ""), len(s.Refusals(p, []string{c.check})) > 0:
 			t.Errorf("%s: refused %v of\n%s", name, refused, p.Text())
 		case c.check != "":
-			testenv.Contains(t, refused[0].Reason(), s.Judge(nil, nil).Causes[0].Summary())
+			testenv.Contains(t, refused[0].Reason(), s.Judge(nil, nil).Causes[0].Summary(), "--ignore-host-checks "+c.check)
 		}
 	}
 }
