@@ -42,7 +42,9 @@ var alwaysDenied = regexp.MustCompile(`violates PodSecurity|error looking up ser
 // the repair.
 func (s *Seen) AssessEvictions(ctx context.Context, p *plan.Plan, connect func() (API, error)) {
 	deleting := func(st plan.Stage) []plan.About {
-		return lists.Where(lists.Map(st.Steps, plan.Step.About), func(a plan.About) bool { return deletes[a.Kind] != nil })
+		return lists.Where(lists.Map(st.Steps, plan.Step.About), func(a plan.About) bool {
+			return deletes[a.Kind] != nil && !s.API.Nodes[a.Host].Silent // the pods of a lost node are already out of service
+		})
 	}
 	var steps []plan.About
 	for _, st := range p.Stages {

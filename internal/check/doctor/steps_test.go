@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
@@ -133,10 +134,12 @@ func TestDrainOfPodsThatWouldNotBeReplaced(t *testing.T) {
 	for _, c := range []struct {
 		api  rejecting
 		w1   []string
+		lost bool
 		says string
 	}{
 		{}, // the webhook does not match the pod
 		{api: "exceeded quota: pods"},
+		{api: `failed calling webhook "mesh.example"`, lost: true},
 		{api: `failed calling webhook "mesh.example"`, says: "shop/cart on w2 would not be replaced: the mutating webhook mesh.example fails"},
 		{api: `failed calling webhook "other": x509`, says: "x509"},
 		{api: `violates PodSecurity "restricted"`, says: "restricted"},
@@ -144,7 +147,9 @@ func TestDrainOfPodsThatWouldNotBeReplaced(t *testing.T) {
 	} {
 		want := steptest.Want("cp1", "w1")
 		p := plan.Make(steptest.Fresh(want, steptest.Made("cp1", "w1 w2")), want, step.Rules())
-		examined(p.Have, "w1", c.w1...).AssessEvictions(t.Context(), &p, func() (API, error) { return c.api, nil })
+		s := examined(p.Have, "w1", c.w1...)
+		s.API.Nodes = map[model.HostID]kubeapi.NodeStatus{"w2": {Silent: c.lost}}
+		s.AssessEvictions(t.Context(), &p, func() (API, error) { return c.api, nil })
 		if (p.Risk() == plan.Outage) != (c.says != "") || !strings.Contains(p.Text(), c.says) || len(p.Notes) > 0 {
 			t.Errorf("%+v:\n%s", c, p.Text())
 		}
