@@ -79,17 +79,16 @@ func (f Fetcher) Needed(arch string) artifact.Needed {
 	if f.ForRestore {
 		n = goal.NeededToRestore(f.File, arch)
 	}
-	if s := f.File.Spec; s.Addons.OwnDNS && s.Adopted == nil && !f.hasImages(n, arch) {
+	if v, err := goal.VersionsOf(f.File); err == nil && !goal.BringsDNS(f.File, v) && !f.hasImages(v, n, arch) {
 		n.Images = lists.Without(n.Images, []string{"coredns"})
 	}
 	return n
 }
 
 // hasImages reports whether the store has a whole image set. A smaller set would be another download.
-func (f Fetcher) hasImages(n artifact.Needed, arch string) bool {
+func (f Fetcher) hasImages(v artifact.Versions, n artifact.Needed, arch string) bool {
 	store, err := artifact.OpenStore("")
-	v, invalid := goal.VersionsOf(f.File)
-	if err != nil || invalid != nil {
+	if err != nil {
 		return false
 	}
 	missing, err := store.For(f.File.Spec.Artifacts.Source).Missing(v, arch, artifact.Needed{Set: n.Set, Images: n.Images})

@@ -78,7 +78,7 @@ func (addedToKubeadm) complete(g *Goal, h *Host, seen HostTraits) {
 	g.wantInstalledWithKubeadm(h, seen)
 	g.adoptCerts(h, seen, func(c pki.Cert) bool { return c.KeepOwner }) // it is cloned along with the etcd unit
 	g.wantAdoptedVersions(h, seen)
-	if h.imageSource = g.imageSource(h); h.imageSource != "" && !bringsDNS(g.File, g.Artifacts.Versions) {
+	if h.imageSource = g.imageSource(h); h.imageSource != "" && !BringsDNS(g.File, g.Artifacts.Versions) {
 		h.imageSource += "; the node has to pull " + h.Inputs.ImageCoreDNS + " itself to run CoreDNS"
 	}
 }

@@ -239,7 +239,7 @@ func (g *Goal) ImageNames(in component.Inputs) []string {
 		return nil
 	}
 	out := append([]string{in.ImagePause}, g.Artifacts.PluginImages...)
-	if bringsDNS(g.File, g.Artifacts.Versions) {
+	if BringsDNS(g.File, g.Artifacts.Versions) {
 		out = append(out, in.ImageCoreDNS)
 	}
 	if g.File.Spec.Addons.MetricsServer {

@@ -48,7 +48,7 @@ func SingleImages(file *spec.Cluster, v artifact.Versions, set []string) (map[st
 	}
 	refs := map[string]string{}
 	for _, image := range set {
-		if image == "etcd" && unusedEtcd || image == "coredns" && !bringsDNS(file, v) {
+		if image == "etcd" && unusedEtcd || image == "coredns" && !BringsDNS(file, v) {
 			continue
 		}
 		var err error
@@ -59,9 +59,9 @@ func SingleImages(file *spec.Cluster, v artifact.Versions, set []string) (map[st
 	return refs, nil
 }
 
-// bringsDNS reports whether the cluster's CoreDNS is the version that quorate has an image of. An adopted cluster has ownDNS too, but
+// BringsDNS reports whether the cluster's CoreDNS is the version that quorate has an image of. An adopted cluster has ownDNS too, but
 // its CoreDNS is kubeadm's, and must be able to run on a new node.
-func bringsDNS(file *spec.Cluster, v artifact.Versions) bool {
+func BringsDNS(file *spec.Cluster, v artifact.Versions) bool {
 	a := file.Spec.Adopted
 	if a == nil {
 		return !file.Spec.Addons.OwnDNS
