@@ -10,7 +10,8 @@ import (
 
 // AdoptedKubeletFiles returns the files that kubeadm join writes for a kubelet, with the settings in the cluster file.
 func AdoptedKubeletFiles(in Inputs) ([]host.File, error) {
-	in.APIOffLoopback = true                                                                           // kubeadm's certificate for the API server does not cover loopback
+	// kubeadm's certificate for the API server does not cover loopback.
+	in.APIOffLoopback = true
 	if crio := in.Layout.WithCRIO(); crio.Unit(model.Containerd) == in.Layout.Unit(model.Containerd) { // adopt records only its unit
 		in.Layout = crio
 	}

@@ -9,7 +9,7 @@ if [ -n "${KUBELET_FILES:-}" ] && [ -d $AT_POD_LOGS ] && unit_file $UNIT_KUBELET
 		v=$(systemctl cat $UNIT_KUBELET.service 2>/dev/null)
 		list=$(echo "$v" | sed -n 's/^EnvironmentFile=-\{0,1\}//p')
 		v=$(echo "$v" | cat - $list $AT_KUBELET_CONF 2>/dev/null | grep -v '^[[:space:]]*#')
-		for f; do case $v in *"$f"*) echo "lost $f" ;; esac; done
+		for f; do case $v in *[!A-Za-z0-9_]"$f"*) echo "lost $f" ;; esac; done
 		# An installer may keep the kubelet's flags and configuration in files of its own.
 		case $v in *--kubeconfig*) list=$(echo "$v" | sed -n 's/.*--config[= ]\(\/[^ "\\]*\).*/\1/p' | tail -n 1) ;; esac
 		for f in $list; do case $f in "$AT_KUBERNETES"/*) [ -e "$f" ] || echo "custom $f" ;; esac; done

@@ -16,10 +16,12 @@ AT_KUBELET_CONFIG=lib/config.yaml AT_KUBELET_CLIENT=lib/pki/client.pem AT_KUBELE
 frame() { :; }; unit_file() { :; }; systemctl() { [ $1 = cat ] && cat unit; }
 mkdir -p logs etc lib/pki; echo x >lib/config.yaml; touch etc/own.yaml; echo lib/pki/client.pem >etc/kubelet.conf
 echo "ExecStart=kubelet --kubeconfig=etc/kubelet.conf --config=lib/config.yaml" >unit
+moved() { mv lib datalib; echo datalib/pki/client.pem >etc/kubelet.conf; echo --config=datalib/config.yaml >unit; }
 installer() { echo "EnvironmentFile=-$PWD/etc/env" >unit; echo "A=--kubeconfig=etc/kubelet.conf --config=$PWD/etc/own.yaml" >etc/env; }
 `
 	for accident, want := range map[string]KubeletFiles{
 		"":                              {Ran: true},
+		"moved":                         {Ran: true},
 		"rm -r logs lib etc":            {},
 		"rm -r lib etc":                 {Ran: true, Lost: []string{"etc/kubelet.conf", "lib/config.yaml"}},
 		"rm -r lib":                     {Ran: true, Lost: []string{"lib/config.yaml", "lib/pki"}},

@@ -243,7 +243,8 @@ whole_keys=$(grep -ls -D skip -e '-----END .*PRIVATE KEY-----' "$@")
 has_key() { case $NL$whole_keys$NL in *"$NL$1$NL"*) ;; *) return 1 ;; esac; }
 # The kubeconfigs whose key is cut short: it lacks "-END", in each of its three forms in base64.
 cut_keys=$NL$(grep -Hs -D skip '^ *client-key-data: LS0t' "$@" | sed -nE '/LS0tRU5E|LS1FTkQg|LS0tLUVO/!s/:.*//p')$NL
-frame "kubelet-key-lost"; has_key $AT_KUBELET_CLIENT || ! grep -qs -D skip "^[^#]*$AT_KUBELET_CLIENT" $AT_KUBELET_CONF || echo yes
+frame "kubelet-key-lost"; has_key $AT_KUBELET_CLIENT || ! grep -qs -D skip "^[^#]*[^#[:alnum:]_]$AT_KUBELET_CLIENT" $AT_KUBELET_CONF ||
+	echo yes
 # One awk process prints all excerpts of files. Each argument is FRAME,FROM,TO,FILE... and selects the lines from a match of FROM to a
 # match of TO, or to the end if TO is empty. The kubelet's client key shares a file with its certificate, and is not printed.
 # FRAME,YAML,KEYS,FILE prints a file with only the values of those keys (see service.Redact).
