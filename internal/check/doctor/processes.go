@@ -32,7 +32,8 @@ type processes struct {
 
 func (s *Seen) queryProcesses(ctx context.Context, h host.Host, id model.HostID) (*processes, error) {
 	at, services := s.Goal.LayoutOn(id), s.Facts[id].Services
-	needsContainerd := services[model.Kubelet].Installed && !at.CRIO && !slices.Contains(s.OnDocker(), id)
+	needsContainerd := services[model.Kubelet].Installed && !at.CRIO && !slices.Contains(s.OnDocker(), id) &&
+		!strings.Contains(strings.Join(services[model.Kubelet].Argv, " "), "cri-docker")
 	script := host.Script{What: "compare processes with their files", Text: at.Script(processesText)}
 	for _, v := range compared {
 		if is := services[v]; is.Up && is.PID != 0 && s.Goal.Host(id).Services[v] != nil && (v != model.Containerd || needsContainerd) {

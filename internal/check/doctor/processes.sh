@@ -26,7 +26,7 @@ for c; do
 			echo "$f $(version "$p/exe") $new"
 		fi ;;
 	esac
-	[ "$n" = containerd ] || continue
+	grep -qsx containerd "$p/comm" || continue # the unit of an adopted runtime may be Docker's or CRI-O's
 	f=$(files 'c|config') f=${f:-$AT_CONTAINERD_CONFIG}
 	frame "cri disabled"
 	! grep -qsE '^[^#]*(disabled_plugins|imports)' "$f" ||
