@@ -80,7 +80,7 @@ func (s *Seen) withoutCRI(id model.HostID) []fault {
 	f := fault{fix: runApply, noPods: adopted && absent, inRuntime: config == "",
 		fails: func(p planned) bool { return adopted && (absent && p.needsRuntime() || p.starts(model.Containerd)) }}
 	if adopted {
-		f.fix = "restore the previous file (a package may have kept it as .dpkg-old or .rpmsave), and then " + restart
+		f.fix = s.enableCRI(id, config) + ", and then " + restart
 	}
 	switch {
 	case config == "":
@@ -93,6 +93,35 @@ func (s *Seen) withoutCRI(id model.HostID) []fault {
 	return []fault{f}
 }
 
+// enableCRI says how to correct the configuration file of an adopted containerd.
+func (s *Seen) enableCRI(id model.HostID, config string) string {
+	if previous := s.process(id, "cri previous"); previous != "" {
+		return restorePrevious(previous)
+	}
+	const replaced = "if a package has replaced that file, restore your settings in it, such as SystemdCgroup; "
+	if s.process(id, "cri only") == "" {
+		return replaced + "remove CRI from disabled_plugins"
+	}
+	return replaced + "run `sed -i '/^ *disabled_plugins/s/^/#/' " + host.Quote(config) + "`"
+}
+
+// restorePrevious says how to restore a file from the copy that a package manager has saved beside it. cp keeps the current file too.
+func restorePrevious(saved string) string {
+	file := strings.TrimSuffix(saved, path.Ext(saved))
+	return "run `cp -pb " + host.Quote(saved) + " " + host.Quote(file) + "` to restore the file that a package has replaced"
+}
+
+// restoreFlags says how to get back the flags that an adopted kubelet has lost.
+func (p *processes) restoreFlags() string {
+	for line := range strings.Lines(p.Text("kubelet previous")) {
+		words := strings.Fields(line)
+		if slices.ContainsFunc(p.lostFlags, func(name string) bool { return slices.Contains(words, "--"+name) }) {
+			return restorePrevious(words[0])
+		}
+	}
+	return "restore its drop-in (usually 10-kubeadm.conf) or environment file"
+}
+
 // kubeletFlags reports an adopted kubelet whose drop-in or environment file was replaced or deleted. Only the loss of --kubeconfig
 // refuses a step, because other flags may have been removed on purpose.
 func (s *Seen) kubeletFlags(id model.HostID) []fault {
@@ -101,7 +130,7 @@ func (s *Seen) kubeletFlags(id model.HostID) []fault {
 		return nil
 	}
 	return []fault{{problem: "the kubelet's unit no longer sets --" + strings.Join(p.lostFlags, ", --"),
-		fix: "unless that is intended, restore its drop-in (usually 10-kubeadm.conf) or environment file; then run " +
+		fix: "unless that is intended, " + p.restoreFlags() + "; then run " +
 			"`systemctl daemon-reload` and `systemctl restart " + s.Goal.LayoutOn(id).Unit(model.Kubelet) + "`",
 		fails: func(step planned) bool {
 			return slices.Contains(p.lostFlags, "kubeconfig") && step.starts(model.Kubelet)

@@ -12,6 +12,14 @@ files() {
 	tr '\0' '\n' <"$p/cmdline" | awk -v flag="^--?($1)=/" 'last ~ /^-[^=]*$/ && !/^-/ { $0 = last "=" $0 }
 		{ last = $0 } $0 ~ flag { sub(/^[^=]*=/, ""); print }' | sort -u
 } 2>/dev/null
+# previous FILE: prints the copy that a package manager saved within an hour of the file's last change, or before it deleted the file.
+previous() {
+	changed=$(stat -c %Z "$1") || changed=0
+	for copy in "$1.dpkg-old" "$1.dpkg-bak" "$1.rpmsave" "$1.rpmorig"; do
+		[ -s "$copy" ] && [ "$(stat -c %Z "$copy")" -gt $((changed - 3600)) ] && echo "$copy" && return
+	done
+} 2>/dev/null
+without_cri="^disabled_plugins.*[\"'.]cri[\"']"
 for c; do
 	n=${c%:*} p=/proc/${c#*:}
 	frame "lost $n"
@@ -29,8 +37,14 @@ for c; do
 	grep -qsx containerd "$p/comm" || continue # the unit of an adopted runtime may be Docker's or CRI-O's
 	f=$(files 'c|config') f=${f:-$AT_CONTAINERD_CONFIG}
 	frame "cri disabled"
-	! grep -qsE '^[^#]*(disabled_plugins|imports)' "$f" ||
-		! as_owner "$p/exe" --config "$f" config dump | grep -qE "^disabled_plugins.*[\"'.]cri[\"']" || echo "$f"
+	if grep -qsE '^[^#]*(disabled_plugins|imports)' "$f" && as_owner "$p/exe" --config "$f" config dump | grep -qE "$without_cri"; then
+		echo "$f"
+		frame "cri previous"
+		if old=$(previous "$f") && dump=$(as_owner "$p/exe" --config "$old" config dump); then
+			echo "$dump" | grep -qE "$without_cri" || echo "$old"
+		fi
+		frame "cri only"; grep -oE "^ *disabled_plugins *= *\[ *[\"'][a-z0-9.]*cri[\"'] *\]" "$f"
+	fi
 	# An empty gRPC request for each version of CRI. The status 12 means that the service does not exist.
 	frame "cri"
 	for api in v1 v1alpha2; do
@@ -39,5 +53,10 @@ for c; do
 			grep -q '^grpc-status: 12' || break
 		[ $api = v1 ] || echo absent
 	done
+done
+# The previous versions of the kubelet's drop-ins and environment files, each with the names of its flags.
+frame "kubelet previous"
+for f in $(timeout 3 systemctl show -p DropInPaths -p EnvironmentFiles $UNIT_KUBELET 2>/dev/null | grep -o '/[^ ]*'); do
+	! old=$(previous "$f") || echo "$old $(grep -v '^ *#' "$old" | grep -oE -- '--[a-z0-9-]+' | tr '\n' ' ')"
 done
 frame_end

@@ -23,13 +23,16 @@ func TestProcessesAndTheirFiles(t *testing.T) {
 		"/usr/bin/kubelet is v1.35.0": {"binary kubelet", "/usr/bin/kubelet v1.34.3 v1.35.0"},
 		"does not serve CRI":          {"cri", "absent"},
 		"which /c.toml disables":      {"cri", "absent", "cri disabled", "/c.toml"},
+		"`cp -pb /c.rpmsave /c`":      {"cri disabled", "/c", "cri previous", "/c.rpmsave", "cri only", "yes"},
+		"s/^/#/' /c`":                 {"cri disabled", "/c", "cri only", "yes"},
 		"after a restart":             {"cri disabled", "/c.toml"},
 		"/node.key is missing":        {"lost kubelet", "/node.key"},
 	} {
 		frames := host.NewFrames()
 		s := Seen{Observation: &observe.Observation{Goal: g},
 			processes: map[model.HostID]*processes{"a": {Reply: testenv.Must(frames.Parse(frames.Print(output...)))}}}
-		if got := s.Judge(nil, nil).Causes; len(got) != min(1, len(want)) || want != "" && !strings.Contains(got[0].Problem, want) {
+		got := s.Judge(nil, nil).Causes
+		if len(got) != min(1, len(want)) || want != "" && !strings.Contains(got[0].Problem+got[0].Fix, want) {
 			t.Errorf("got %+v, want %q", got, want)
 		}
 	}
