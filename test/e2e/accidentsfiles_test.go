@@ -2,6 +2,8 @@
 
 package e2e
 
+import "testing"
+
 const (
 	inPKI         = "cd /etc/kubernetes/pki; "
 	kubeadmDropIn = "/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf"
@@ -18,6 +20,13 @@ var filesAccidents = []accident{
 	{name: "service account key deleted", only: "created", check: "files", says: "sa.key is missing", cause: by("cp1", inPKI+`rm sa.key`)},
 	{name: "kubeconfig truncated", only: "adopted", check: "files", says: "admin.conf",
 		cause: by("cp1", `truncate -s -100 /etc/kubernetes/admin.conf`)},
+	{name: "admin.conf deleted", only: "adopted", check: "files", says: "admin.conf",
+		cause: func(t *testing.T, c *cluster) {
+			c.on(t, "cp1", `rm /etc/kubernetes/admin.conf`)
+			run(t, c.dir, "doctor", "-f", c.File).says(t, "admin.conf is missing", "`touch /etc/kubernetes/admin.conf`")
+			c.on(t, "cp1", `touch /etc/kubernetes/admin.conf`)
+		},
+		afterwards: by("cp1", `cd /etc/kubernetes; [ "$(stat -c %a admin.conf)" = 600 ]; kubectl --kubeconfig=admin.conf get nodes`)},
 	{name: "manifest emptied", only: "adopted", check: "files", says: "kube-scheduler.yaml", cause: by("cp1", `: >$pods/kube-scheduler.yaml`)},
 	{name: "CRI disabled", only: "created", check: "runtime", says: "does not serve CRI", cause: by("w1", disableCRI)},
 	{name: "CRI disabled in the host's runtime", only: "adopted", check: "runtime", says: "does not serve CRI",

@@ -107,6 +107,7 @@ func (s *Seen) Judge(problems, unknown []string) Report {
 		Symptoms: slices.DeleteFunc(append([]string{}, problems...), func(p string) bool { return slices.Contains(unknown, p) })}
 	r.Unknown = append(r.Unknown, podnetwork.Omissions(s.network, func(r podnetwork.Result) []string { return r.Unknown })...)
 	r.Skipped = append([]string{}, podnetwork.Omissions(s.network, func(r podnetwork.Result) []string { return r.Skipped })...)
+	r.Skipped = append(r.Skipped, s.missingAdminConfs()...)
 	r.Events = append([]string{}, s.events...)
 	for _, c := range checks {
 		c.find(s, func(on model.HostID, fix, format string, args ...any) {

@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
@@ -37,6 +38,20 @@ func (s *Seen) lostFiles(found say) {
 			}
 		}
 	}
+}
+
+// missingAdminConfs returns a note for each adopted control plane node without admin.conf. It is not a finding, because some operators
+// delete that file on purpose.
+func (s *Seen) missingAdminConfs() (notes []string) {
+	for _, id := range s.LoggedIn() {
+		h, files, at := s.Goal.Host(id), s.Facts[id].Files, s.Goal.Layout.PKI
+		conf := at.ConfFile(pki.AdminConf)
+		if h.Origin == model.FoundPods && h.Node.ControlPlane && files[at.Leaf(pki.APIServer).Cert] != nil && files[conf] == nil {
+			notes = append(notes, string(id)+": "+conf+" is missing; unless that is intended, run `touch "+conf+"` there, and then "+
+				runApply)
+		}
+	}
+	return notes
 }
 
 // lostBy returns the missing files that a component names in its flags, or of which it has a copy.
