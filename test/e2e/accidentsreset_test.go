@@ -30,3 +30,25 @@ func testResetControlPlane(t *testing.T, c *cluster) {
 		t.Error("cp1 has lost its label")
 	}
 }
+
+// testResetOneOfThree runs kubeadm reset on one of three adopted control plane nodes, and follows doctor's advice.
+func testResetOneOfThree(t *testing.T, c *cluster) {
+	c.adopted(t, "api.example.com:6443", "cp1", "cp2", "cp3")
+	others := func() string {
+		const processes = `pidof etcd kube-apiserver kubelet`
+		return c.on(t, "cp1", processes) + " " + c.on(t, "cp2", processes)
+	}
+	before := others()
+	c.byHand(t, "label", "node", "cp3", "example.com/rack=7")
+	c.on(t, "cp3", `kubeadm reset -f 2>&1`)
+	c.follow(t, c.diagnosed(t, "node-files", "as after kubeadm reset"))
+	c.diagnosed(t, "", "")
+	c.nothingToDo(t)
+	c.on(t, "cp3", ownKubelet)
+	c.on(t, "cp3", `set -ex; cd /etc/kubernetes; grep -e --event-ttl=2h manifests/kube-apiserver.yaml
+curl -sf http://127.0.0.1:2381/metrics | grep -x 'etcd_server_is_learner 0'
+kubectl --kubeconfig=admin.conf --server="https://$1:6443" wait --for=condition=Ready node -l example.com/rack=7`, c.address(t, "cp3"))
+	if after := others(); after != before {
+		t.Errorf("the processes on cp1 and cp2 were %s and are %s", before, after)
+	}
+}

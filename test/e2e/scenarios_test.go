@@ -189,6 +189,7 @@ var scenarios = []scenario{
 	{"shared-file", inRelease, 60, adoptedKubeadm, adoptedKubeadm, testSharedFile, adoption},
 	{"leave", inRelease, 90, adoptedKubeadm, adoptedKubeadm, testLeave, adoption},
 	{"adopt-reset-control-plane", inRelease, 120, adoptedKubeadm, nil, testResetControlPlane, adoption},
+	{"adopt-reset-one-of-three", inRelease, 240, hosts(3, 0), nil, testResetOneOfThree, adoption},
 	{"units-styles", inRelease, 150, hosts(3, 1), nil, testUnitsStyles, handWritten},
 	{"adopt-styles", inRelease, 120, byKubeadm, nil, testAdoptStyles, adoption},
 	{"units-named-by-address", inRelease, 120, hosts(1, 2), nil, testUnitsNamedByAddress, handWritten},
