@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"regexp"
 	"strings"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/containerd"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -121,24 +121,41 @@ func resolve(ctx context.Context, from host.Host, hostsDir, image string) (faile
 	return failed
 }
 
-var (
-	hostTable = regexp.MustCompile(`(?m)^\s*(?:\[host\.|server\s*=\s*)["']([^"']+)["']`)
-	quoted    = regexp.MustCompile(`["']([^"']+)["']`)
-)
-
 // mirrors returns the endpoints that containerd tries for a registry, from its hosts.toml or the older table in config.toml.
 func mirrors(ctx context.Context, from host.Host, hostsDir, name string) (endpoints []*url.URL) {
-	hosts, _ := from.ReadFile(ctx, path.Join(hostsDir, name, "hosts.toml")) // most nodes have none
-	config, _ := from.ReadFile(ctx, path.Join(path.Dir(hostsDir), "config.toml"))
-	matches := hostTable.FindAllSubmatch(hosts, -1)
-	table := regexp.MustCompile(`mirrors\.["']` + regexp.QuoteMeta(name) + `["']\]\s*endpoint\s*=\s*\[(.*)\]`)
-	if list := table.FindSubmatch(config); list != nil {
-		matches = append(matches, quoted.FindAllSubmatch(list[1], -1)...)
+	read := func(pattern string) (map[string]string, error) { return readMatching(ctx, from, pattern) }
+	config, _ := containerd.ReadRegistries(path.Join(path.Dir(hostsDir), "config.toml"), read) // the registry itself is tried anyway
+	if len(config.Dirs) == 0 {
+		config.Dirs = []string{hostsDir}
 	}
-	for _, m := range matches {
-		if u, err := url.Parse(string(m[1])); err == nil && u.Host != "" {
+	var found []string
+	for _, dir := range config.Dirs {
+		hosts, _ := from.ReadFile(ctx, path.Join(dir, name, "hosts.toml")) // most nodes have none
+		found = append(found, containerd.Endpoints(string(hosts))...)
+	}
+	for _, endpoint := range append(found, config.Mirrors[name]...) {
+		if u, err := url.Parse(endpoint); err == nil && u.Host != "" {
 			endpoints = append(endpoints, u)
 		}
 	}
 	return endpoints
+}
+
+// readMatching returns the contents of the readable files that match a shell pattern, by path.
+func readMatching(ctx context.Context, from host.Host, pattern string) (map[string]string, error) {
+	paths, files := []string{pattern}, map[string]string{}
+	if strings.Contains(pattern, "*") {
+		reply, err := host.Inspect(ctx, from, host.Script{What: "list containerd's imports", Args: paths,
+			Text: `IFS=; frame "files"; printf '%s\n' $1; frame_end`})
+		if err != nil {
+			return nil, err
+		}
+		paths = strings.Split(strings.TrimSpace(reply.Text("files")), "\n")
+	}
+	for _, file := range paths {
+		if text, err := from.ReadFile(ctx, file); err == nil {
+			files[file] = string(text)
+		}
+	}
+	return files, nil
 }

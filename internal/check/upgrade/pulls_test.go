@@ -41,7 +41,8 @@ func TestPulls(t *testing.T) {
 	}
 	const table = "[plugins.cri.registry.mirrors.\"docker.io\"]\n  endpoint = [\"http://mirror.test:5000\"]\n"
 	fakes["cp1"].Put("/etc/containerd/config.toml", table)
-	fakes["w1"].Put("/etc/containerd/config.toml", table)
+	fakes["w1"].Put("/etc/containerd/config.toml", "imports = ['more.toml']\n")
+	fakes["w1"].Put("/etc/containerd/more.toml", "[plugins.cri.registry]\nmirrors.'docker.io' = {endpoint = [\n'http://mirror.test:5000']}\n")
 	fakes["w2"].Put("/etc/containerd/certs.d/docker.io/hosts.toml", "[host.\"http://mirror.test:5000\"]\n")
 	text := finding.Text(pulls(t.Context(), ob, "v1.34.3", func(id model.HostID) host.Host { return fakes[id] }))
 	testenv.Contains(t, text, "note: w1, w2 can fetch the images of Kubernetes v1.34.3",

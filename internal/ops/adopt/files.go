@@ -13,6 +13,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/node/containerd"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
@@ -35,7 +36,8 @@ const (
 	onePEM     = "pem"        // prints the file's certificates, and whether it holds a key
 	allPEMs    = "pems"       // like onePEM, for each file in the directory
 	nestedPEMs = "pemtree"    // like allPEMs, including subdirectories
-	registries = "registries" // prints the names of the registries that a containerd configuration has settings for
+	tomlFiles  = "toml"       // like matching, for containerd's configuration without its credentials
+	registries = "registries" // prints the names of the registries that have settings in a hosts directory of containerd
 	resolve    = "resolve"    // takes a host name instead, and resolves it
 )
 
@@ -59,6 +61,8 @@ func (s *Seen) fetch(ctx context.Context, h host.Host, r request) (map[string]st
 			files[at] = string(body)
 		case "cert":
 			s.Certs[at] = body
+		case registries:
+			s.Registries = lists.Set(append(s.Registries, strings.Fields(string(body))...))
 		case "key":
 			s.Keys = lists.Add(s.Keys, at)
 		}
@@ -67,7 +71,6 @@ func (s *Seen) fetch(ctx context.Context, h host.Host, r request) (map[string]st
 		address, _, _ := strings.Cut(line, " ")
 		s.Resolved = lists.Add(s.Resolved, address)
 	}
-	s.Registries = lists.Set(append(s.Registries, strings.Fields(reply.Text("registries"))...))
 	return files, nil
 }
 
@@ -90,7 +93,18 @@ func (s *Seen) readFiles(ctx context.Context, h host.Host) error {
 	r.add(allPEMs, s.certificateDirs()...)
 	r.add(onePEM, layout.Kubeadm().Kubelet.ClientPEM)
 	if p, runs := lists.Find(s.Processes, func(p Process) bool { return p.Name == "containerd" && !p.Contained }); runs {
-		r.add(registries, cmp.Or(p.Flag("config"), p.Flag("c"), layout.Kubeadm().Containerd.Config))
+		config := cmp.Or(p.Flag("config"), p.Flag("c"), layout.Kubeadm().Containerd.Config)
+		found, err := containerd.ReadRegistries(config, func(pattern string) (map[string]string, error) {
+			return s.fetch(ctx, h, request{tomlFiles + ":" + pattern})
+		})
+		if err != nil {
+			return err
+		}
+		if len(found.Dirs) == 0 {
+			found.Dirs = []string{path.Join(path.Dir(config), "certs.d")}
+		}
+		s.Registries = found.Names
+		r.add(registries, found.Dirs...)
 	}
 	s.Balancers, err = s.fetch(ctx, h, r)
 	return err

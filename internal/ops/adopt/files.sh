@@ -30,29 +30,43 @@ pem() {
 $(grep -Ils -D skip -e '-BEGIN ' -- "$@")
 END
 }
-# registries CONFIG prints the names of the registries that have settings in containerd's configuration or in its hosts directories,
-# except Docker Hub with its defaults. The settings can hold credentials, so nothing else leaves the host.
+# toml FILE prints a configuration of containerd without its credentials: the only values left are paths to more settings, and defaults.
+toml() {
+	begin file "$1" || return 0
+	awk -v q="'" '{ rest = rest $0 "\n" } END {
+		basic = "([^\"\n\\\\]|\\\\.)"
+		string = "\"\"\"(\"?\"?(\n|" basic "))*\"\"\"+|\"" basic "*\"|" q q q "(" q "?" q "?[^" q "])*" q q q "+|" q "[^\n" q "]*" q
+		while (match(rest, "^(" string "|#[^\n]*|[A-Za-z0-9_-]+|[ \t]+|[^\"" q "])")) {
+			word = substr(rest, 1, RLENGTH); rest = substr(rest, RLENGTH + 1)
+			bare = word; gsub("[\"" q "]", "", bare)
+			if (word ~ /^#/) continue
+			if (word == "=") in_value = 1
+			else if (word == "[" || word == "{") depth++
+			else if (word == "]" || word == "}") depth--
+			else if (word == "\n" && !depth) in_value = 0
+			else if (bare != word || word ~ /[A-Za-z0-9]/) {
+				if (!in_value && depth || last != "=" && rest ~ /^[ \t]*[=.]/) { key = bare; sub("[^\"" q "]*@", "", word) }
+				else if (key !~ /^(imports|config_path)$/ && bare != "" && bare !~ /^(false|https:\/\/(registry-1\.)?docker\.io\/?)$/) word = 1
+			}
+			if (word !~ /^[ \t]/) last = word
+			printf "%s", word
+		}
+	}' "$1"
+}
+# registries DIR prints the names of the registries that have settings in a hosts directory of containerd, except Docker Hub with its
+# defaults. The settings can hold credentials, so nothing else leaves the host.
 registries() {
-	frame "registries"
-	config=$1
-	dirs=$(sed -nE "s/^[[:blank:]]*config_path *= *[\"']([^\"']+).*/\1/p" "$config" 2>/dev/null | tr : ' ')
+	frame "registries $1"
+	dir=$1
 	set -- /dev/null
-	[ ! -f "$config" ] || set -- "$config"
-	for d in ${dirs:-${config%/*}/certs.d}; do for f in "$d"/*/*; do [ ! -f "$f" ] || set -- "$@" "$f"; done; done
-	awk -v config="$config" -v quote="[\"']" '
-	FNR == 1 { n = split(FILENAME, part, "/"); name = FILENAME == config ? "" : part[n - 1] }
-	FILENAME == config && /^[ \t]*\[/ {
-		name = ""
-		if (!sub(/^[^#]*registry\.(mirrors|configs|auths)\./, "")) next
-		if ($0 ~ "^" quote) { split($0, part, quote); name = part[2] } else { split($0, part, /\.|\]/); name = part[1] }
-		sub(/^.*(@|:\/\/)/, "", name); sub(/\/.*/, "", name)
-		next
-	}
+	for f in "$dir"/*/*; do [ ! -f "$f" ] || set -- "$@" "$f"; done
+	awk '
+	FNR == 1 { n = split(FILENAME, part, "/"); name = part[n - 1] }
 	{ sub(/#.*/, "") }
 	name == "docker.io" {
-		gsub(/https:\/\/(registry-1\.)?docker\.io|endpoint|server|host|capabilities|pull|resolve|push|[a-z_]+ *= *false/, "")
+		gsub(/https:\/\/(registry-1\.)?docker\.io|server|host|capabilities|pull|resolve|push|[a-z_]+ *= *false/, "")
 	}
-	name != "" && /[A-Za-z0-9]/ && !seen[name]++ { print name }' "$@"
+	/[A-Za-z0-9]/ && !seen[name]++ { print name }' "$@"
 }
 frame "files"
 for a; do
@@ -66,6 +80,7 @@ for a; do
 	pem:*) pem "$p" ;;
 	pems:*) pem "$p"/* ;;
 	pemtree:*) pem "$p"/* "$p"/*/* ;;
+	toml:*) for f in $p; do toml "$f"; done ;;
 	registries:*) registries "$p" ;;
 	resolve:*) frame "resolved"; timeout 2 getent ahosts "$p" 2>/dev/null ;;
 	esac

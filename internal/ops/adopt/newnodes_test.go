@@ -38,6 +38,9 @@ func TestReadRegistries(t *testing.T) {
 		"credentials": {map[string]string{"config.toml": table + ".configs.'a.example:5000'.auth]\npassword = \"hidden\"\n" +
 			table + ".auths.\"https://me:hidden@b.example/v2\"]\nauth = \"hidden\"\n" + table + ".configs.bare.tls]\ninsecure_skip_verify = true\n"},
 			"a.example:5000 b.example bare"},
+		"imports, inline tables and dotted keys": {map[string]string{"config.toml": "imports = [\n'conf.d/*.toml', # hidden\n]\n",
+			"conf.d/a.toml": "imports = ['../config.toml']\n" + table + "]\nconfigs = {'a.example' = {auth.password = '''\nhidden = '1'\n'''}}\n" +
+				`mirrors."b.example".endpoint = ["https://me:\"hidden@m.example"]`}, "a.example b.example"},
 		"hosts directories": {map[string]string{"config.toml": table + "]\n  config_path = 'DIR/none:DIR/own'\n",
 			"own/c.example/ca.crt": "MII\n", "certs.d/unused.example/hosts.toml": hubHosts,
 			"own/docker.io/hosts.toml": hubHosts + "[host.\"https://registry-1.docker.io\".header]\nauthorization = \"hidden\"\n"},
