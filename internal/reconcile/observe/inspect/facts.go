@@ -139,7 +139,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	f.Swap, f.Room, f.Systemd = line("swap") != "", diskSpace(line("room")), systemdVersion(line("systemd"))
 	f.CgroupV1, f.SELinux = line("cgroup") == "v1", line("selinux") == "yes"
 	f.StreamModule, f.ReadOnlyUsr = line("stream"), line("readonly") == "yes"
-	f.ResolvConf, f.Marker, f.MemberName = line("resolv"), line("marker"), first(cut(namedAs, frames["named"]))
+	f.ResolvConf, f.Marker, f.MemberName = line("resolv"), line("marker"), memberName(frames["named"])
 	f.Bootstrapped, f.Data, f.PodsUnverified = line("bootstrapped") == "yes", line("data") == "yes", line("pods-unverified") == "yes"
 	f.ReadKubelet([]byte(frames["kubelet"]), time.Now())
 	f.Foreign, f.Addresses, f.Lacks = Lines(frames["foreign"]), cut(address, frames["address"]), Lines(frames["needs"])
@@ -262,7 +262,6 @@ func Lines(s string) []string {
 
 // Patterns that extract values from the files and the ip(8) output in the probe's response.
 var (
-	namedAs  = regexp.MustCompile(`.*--(?:hostname-override|name)=["']?([^\s"']*)`) // kubeadm quotes all flags together
 	address  = regexp.MustCompile(` inet6? ([^ /]+)`)
 	endpoint = regexp.MustCompile(`^(unix:\S+)`)
 	fenced   = regexp.MustCompile(` saddr (\S+) `)

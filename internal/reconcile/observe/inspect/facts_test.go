@@ -16,9 +16,12 @@ func TestNamedInQuotes(t *testing.T) {
 		`KUBELET_KUBEADM_ARGS="--hostname-override=w7"`:             "w7",
 		`KUBELET_KUBEADM_ARGS="--hostname-override=w7 --v=2"`:       "w7",
 		`ExecStart=/usr/bin/kubelet --hostname-override="w7" --v=2`: "w7",
-		`  --name=cp1 \`: "cp1",
+		"#A=--hostname-override=old\nA='--hostname_override W7'":    "w7",
+		`--hostname-override=old --hostname-override w7`:            "w7",
+		`--hostname-override=%H`:                                    "",
+		`  --name=cp1 \`:                                            "cp1",
 	} {
-		if got := first(cut(namedAs, text)); got != want {
+		if got := memberName(text); got != want {
 			t.Errorf("%s: %q", text, got)
 		}
 	}
