@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 )
 
@@ -35,11 +36,15 @@ func (f *Facts) takeFiles(answer host.Reply) map[string]string {
 	return frames
 }
 
-// confCert converts a kubeconfig into its certificate, followed by a line "# server URL".
+// confCert converts a kubeconfig into its certificate, followed by a line "# server URL". A truncated key makes the result blank.
 func confCert(path string, kubeconfig []byte) []byte {
-	cert := currentClient(kubeconfig)
+	own, cert := edit.InUse(kubeconfig, edit.ClientCertData), currentClient(kubeconfig)
 	if strings.HasSuffix(path, "admin.conf") { // someone may have added a user, and switched to it
-		cert = clientCerts(kubeconfig)
+		own, cert = pki.EmbeddedClient(kubeconfig), clientCerts(kubeconfig)
+	}
+	user := slices.IndexFunc(edit.InAllEntries(kubeconfig, edit.ClientCertData), func(c []byte) bool { return bytes.Equal(c, own) })
+	if user >= 0 && service.KeyIsTruncated(edit.InAllEntries(kubeconfig, edit.ClientKeyData)[user]) {
+		return joinLines()
 	}
 	if server := edit.InUse(kubeconfig, edit.Server); server != nil {
 		return joinLines(cert, append([]byte("# server "), server...))

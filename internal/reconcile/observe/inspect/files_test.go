@@ -71,3 +71,22 @@ func TestAddressFlagStyles(t *testing.T) {
 		}
 	}
 }
+
+func TestTruncatedKeys(t *testing.T) {
+	key := base64.StdEncoding.EncodeToString([]byte("-----BEGIN X-----\nsecret\n-----END X-----\n"))
+	for value, want := range map[string]string{
+		key:                  "cert\n",
+		key[:30]:             "\n",
+		"'" + key[:30] + "'": "\n",
+		"|\n      " + key[:20] + "\n      " + key[20:30]:    "\n",
+		"|\n      " + key[:40] + "\n      " + key[40:]:      "cert\n",
+		key + "\n- user:\n    client-key-data: " + key[:28]: "cert\n",
+	} {
+		text := "users:\n- user:\n    client-certificate-data: Y2VydA==\n    client-key-data: " + value
+		file := testenv.WriteFile(t, t.TempDir()+"/admin.conf", text, 0o600)
+		out := testenv.Output(t, exec.Command("sh", "-c", service.Redact+`redacted "$0" client-certificate-data`, file))
+		if got := string(confCert(file, out)); got != want {
+			t.Errorf("%s: got %q from\n%s", value, got, out)
+		}
+	}
+}

@@ -241,14 +241,12 @@ frame "routes"; [ ! -f $AT_ROUTES ] || cat $AT_ROUTES
 set -- $AT_KUBELET_CLIENT $AT_CA_KEY $AT_ETCD_CA_KEY; for f in $PEMS; do set -- "$@" "${f#*:}"; done
 whole_keys=$(grep -ls -D skip -e '-----END .*PRIVATE KEY-----' "$@")
 has_key() { case $NL$whole_keys$NL in *"$NL$1$NL"*) ;; *) return 1 ;; esac; }
-# The kubeconfigs whose key is cut short: it lacks "-END", in each of its three forms in base64.
-cut_keys=$NL$(grep -Hs -D skip '^ *client-key-data: LS0t' "$@" | sed -nE '/LS0tRU5E|LS1FTkQg|LS0tLUVO/!s/:.*//p')$NL
 frame "kubelet-key-lost"; has_key $AT_KUBELET_CLIENT || ! grep -qs -D skip "^[^#]*[^#[:alnum:]_]$AT_KUBELET_CLIENT" $AT_KUBELET_CONF ||
 	echo yes
 # One awk process prints all excerpts of files. Each argument is FRAME,FROM,TO,FILE... and selects the lines from a match of FROM to a
 # match of TO, or to the end if TO is empty. The kubelet's client key shares a file with its certificate, and is not printed.
 # FRAME,YAML,KEYS,FILE prints a file with only the values of those keys (see service.Redact).
-set -- "named,--(hostname-override|name)=,^,$AT_UNITS/$UNIT_KUBELET.service,$AT_UNITS/$UNIT_ETCD.service,$AT_KUBELET_FLAGS" \
+set -- "named,--(hostname.override|name=),^,$AT_UNITS/$UNIT_KUBELET.service,$AT_UNITS/$UNIT_ETCD.service,$AT_KUBELET_FLAGS" \
 	"kubelet,BEGIN CERTIFICATE,END CERTIFICATE,$AT_KUBELET_CLIENT" "hosts,^# BEGIN quorate,^# END quorate,/etc/hosts" \
 	"fence, saddr ,^,$AT_FENCE" "backends,^[ \t]*server[ \t],^,$AT_FRONT_DOOR_CONFIG" "behind,^ *server ,^,$AT_HAPROXY_CONFIG" \
 	"virtual, dev ,^,$AT_KEEPALIVED_CONFIG" "ways,^ *clusterID:,^,$AT_BALANCER_CONFIG"
@@ -258,7 +256,6 @@ for f in $PEMS; do
 	case " $KEYS " in *" ${f%%:*} "*) continue ;; esac
 	if [ "${f%%:*}" = "${f#*:}" ]; then
 		f=${f%%:*}
-		case $cut_keys in *"$NL$f$NL"*) set -- "$@" "conf $f" && continue ;; esac
 		[ ! -f "$f" ] || set -- "$@" "conf $f,YAML,client-certificate-data|server,$f"
 		continue
 	fi
