@@ -34,7 +34,7 @@ func by(host, script string) func(*testing.T, *cluster) {
 // survives returns a scenario that causes each accident in turn, and follows doctor's advice.
 func survives(kind string) func(*testing.T, *cluster) {
 	return func(t *testing.T, c *cluster) {
-		c.admin(t)
+		c.config = run(t, c.dir, "kubeconfig", "--host", "cp1", "-f", c.File).want(t, 0).out
 		for _, a := range accidents {
 			if (a.only == "" || a.only == kind) && !t.Run(a.name, func(t *testing.T) { c.survive(t, a) }) {
 				return
