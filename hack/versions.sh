@@ -3,7 +3,7 @@
 # and of configuration fields, the feature gates, kinds and flags that each minor has removed, and the components of a new minor.
 set -euo pipefail
 export LC_ALL=C
-containerd=2.3 # the long-term release that new sets get
+containerd=2.3 # the long-term release that new clusters get; the earlier ones count as unmaintained
 cd internal/config/release
 
 # patches NAME MODULE OLDEST PREFIX: the newest of each minor.
@@ -13,12 +13,26 @@ patches() {
 		END { for (m in last) print name, v last[m] }' | sort -V
 }
 all=$(patches kubernetes k8s.io/kubernetes 30 v | grep ' v1\.' && patches etcd go.etcd.io/etcd/server/v3 5 '' &&
-	patches containerd github.com/containerd/containerd/v2 2 '')
-ended=$(grep -E '^(kubernetes v1\.[12][0-9]|etcd 3\.[34])\.' newest.txt) # hack/oldversions.sh covers these
-printf '# Written by make versions.\n%s\n%s\n' "$ended" "$all" >newest.txt
+	patches containerd github.com/containerd/containerd/v2 "${containerd#*.}" '' &&
+	patches runc github.com/opencontainers/runc 4 '' | tail -n 3) # runc maintains three minors
 newest() { grep -F "$1 $2." <<<"$all" | cut -d ' ' -f 2; }
 
 module() { (cd / && go mod download -json "$1") | jq -er .Dir; }
+
+# New clusters get the minor of runc that their containerd is tested with, or else the newest.
+containerd=$(newest containerd $containerd)
+runc=$(tr -d v <"$(module "github.com/containerd/containerd/v2@v$containerd")/script/setup/runc-version")
+runc=$(newest runc "${runc%.*}" || newest runc 1 | tail -n 1)
+
+# A module proxy may list only some patches of Kubernetes. Each release also tags k8s.io/api.
+tagged=$(patches kubernetes k8s.io/api 30 v | sed 's/ v0/ v1/')
+ended=$(grep -E '^(kubernetes v1\.[12][0-9]|etcd 3\.[34])\.' newest.txt) # hack/oldversions.sh covers these
+{
+	printf '# Written by make versions.\n%s\n' "$ended"
+	while read -r line; do
+		printf '%s\n' "$line" "$tagged" | grep -F "${line%.*}." | sort -V | tail -n 1
+	done <<<"$all" | sed -E "s/^(containerd $containerd|runc $runc)$/& recommended/"
+} >newest.txt
 
 lists=() apis=()
 for v in $(newest kubernetes v1); do
@@ -29,11 +43,11 @@ for v in $(newest kubernetes v1); do
 	[ -e "${files[0]}" ] || files=("$dir/pkg/features/kube_features.go") # before 1.32
 	lists+=("minor=$minor" "${files[@]}")
 	! grep -q "^$minor " sets.txt || continue
-	# etcd's minor, CoreDNS and pause are kubeadm's; the rest stays as the minor before has it.
+	# etcd's minor, CoreDNS and pause are kubeadm's; the CNI plugins, crictl and metrics-server stay as in the minor before.
 	kubeadm() { sed -nE "s/^\s*$1 = \"v?([0-9.]+).*/\1/p" "$dir/cmd/kubeadm/app/constants/constants.go"; }
-	read -r _ _ _ runc cni _ crictl _ metrics < <(tail -n 1 sets.txt)
+	read -r _ _ _ _ cni _ crictl _ metrics < <(tail -n 1 sets.txt)
 	etcd=$(kubeadm DefaultEtcdVersion)
-	echo "$minor $(newest etcd "${etcd%.*}") $(newest containerd $containerd) $runc $cni $(kubeadm CoreDNSVersion) $crictl" \
+	echo "$minor $(newest etcd "${etcd%.*}") $containerd $runc $cni $(kubeadm CoreDNSVersion) $crictl" \
 		"$(kubeadm PauseVersion) $metrics" >>sets.txt
 done
 

@@ -13,6 +13,24 @@ func Flawed(component, version string) bool {
 	return component == "etcd" && Series(version) != "" && Compare(version, etcdMended[Series(version)]) < 0
 }
 
+// Recommended returns the version of containerd or runc for new cluster files, and "" for other components.
+func Recommended(component string) string {
+	for _, row := range rows(newest) {
+		if row[0] == component && row[len(row)-1] == "recommended" {
+			return row[1]
+		}
+	}
+	return ""
+}
+
+// Unmaintained reports whether a version of containerd or runc gets no more fixes, and the recommended one can replace it.
+func Unmaintained(component, version string) bool {
+	if component == "containerd" && Compare(version, "2.1.0") < 0 { // 2.0 has extended support, and old kubelets need 1.x
+		return false
+	}
+	return Series(version) != "" && Newest(component, version) == "" && Compare(version, Recommended(component)) < 0
+}
+
 // Advice recommends a newer version than the running one, with the reason. It returns "" if none is known.
 func Advice(component, version string) string {
 	known, patch := Known(), Newest(component, version)
@@ -28,6 +46,8 @@ func Advice(component, version string) string {
 	case component == "kubernetes" && Compare(Series(version), oldest) < 0:
 		return fmt.Sprintf("Kubernetes %s is no longer maintained upstream; see `quorate doctor upgrade --to %s`",
 			Series(version), Newest(component, oldest))
+	case Unmaintained(component, version):
+		return fmt.Sprintf("%s %s is no longer maintained upstream; set %s: %s", name, Series(version), key, Recommended(component))
 	case Flawed(component, version):
 		return fmt.Sprintf("etcd %s can run out of resources because of unfinished TLS handshakes; %s: %s fixes that", version, key, patch)
 	case Compare(version, patch) < 0:

@@ -55,6 +55,8 @@ func TestAdvice(t *testing.T) {
 	for _, c := range [][3]string{
 		{"kubernetes", "v1.30.14", "no longer maintained upstream"}, {"kubernetes", last + ".99", ""}, {"kubernetes", "unknown", ""},
 		{"etcd", "3.6.13", "TLS"}, {"etcd", "3.6.14", "a newer patch"}, {"etcd", "3.99.0", ""},
+		{"containerd", "2.2.10", "2.2 is no longer maintained upstream; set artifacts.versions.containerd: " + Recommended("containerd")},
+		{"runc", "1.3.7", "1.3 is no longer maintained"}, {"runc", "1.99.0", ""}, {"containerd", "1.7.28", ""}, {"kubelet", "v1.30.1", ""},
 	} {
 		if got := Advice(c[0], c[1]); !strings.Contains(got, c[2]) || c[2] == "" && got != "" {
 			t.Errorf("%s %s: %q, want %q", c[0], c[1], got, c[2])

@@ -17,8 +17,8 @@ import (
 // addresses.
 func Init(name string, hosts ...Host) []byte { return InitVersion(name, release.Default, hosts...) }
 
-// InitVersion is Init for a version of Kubernetes; a minor version means its newest known patch. The file names the newest
-// known patches of etcd and containerd, because the defaults of a minor version never change.
+// InitVersion is Init for a version of Kubernetes; a minor version means its newest known patch. The file names maintained
+// versions of etcd, containerd and runc, because the defaults of a minor version never change.
 func InitVersion(name, version string, hosts ...Host) []byte {
 	version = "v" + strings.TrimPrefix(version, "v")
 	if version == "v"+release.Series(version) {
@@ -29,7 +29,7 @@ func InitVersion(name, version string, hosts ...Host) []byte {
 		set = release.Set(release.Default)
 	}
 	newest := func(component string) string {
-		return cmp.Or(release.Newest(component, set[component]), set[component])
+		return cmp.Or(release.Recommended(component), release.Newest(component, set[component]), set[component])
 	}
 	if len(hosts) == 0 {
 		for i, a := range []string{"10.0.0.11", "10.0.0.12", "10.0.0.13"} {
@@ -41,7 +41,8 @@ func InitVersion(name, version string, hosts ...Host) []byte {
 	for _, h := range hosts {
 		list.WriteString("    - " + flow(h) + "\n")
 	}
-	return fmt.Appendf(nil, starter, flow(name), flow(version), name, list.String(), ranges(hosts), newest("etcd"), newest("containerd"))
+	return fmt.Appendf(nil, starter, flow(name), flow(version), name, list.String(), ranges(hosts), newest("etcd"), newest("containerd"),
+		newest("runc"))
 }
 
 // ranges returns the starter file's network section. It is commented out unless a host's address is in a default range.
@@ -92,7 +93,7 @@ spec:
   # The newest patch releases that quorate knew when it wrote this file; quorate status reports
   # newer ones. Components that are listed here keep their version when you upgrade Kubernetes.
   artifacts:
-    versions: {etcd: %[6]s, containerd: %[7]s}
+    versions: {etcd: %[6]s, containerd: %[7]s, runc: %[8]s}
 
   # The name and port that all clients use to reach the API servers. On every host it resolves
   # to the node-local load balancer; for external clients, point it to one or more control

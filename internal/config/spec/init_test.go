@@ -16,10 +16,10 @@ func TestInitWritesTheNewestPatches(t *testing.T) {
 		if got := c.Spec.Kubernetes.Version; got != release.Newest("kubernetes", minor) {
 			t.Errorf("%s: the file has %s", minor, got)
 		}
-		for _, component := range []string{"etcd", "containerd"} {
+		for _, component := range []string{"etcd", "containerd", "runc"} {
 			version := c.Spec.Artifacts.Versions[component]
 			advice := release.Advice(component, version)
-			if advice != "" || release.Series(version) != release.Series(release.Set(minor)[component]) {
+			if advice != "" || version == "" || component == "etcd" && release.Series(version) != release.Series(release.Set(minor)[component]) {
 				t.Errorf("%s: the file has %s %q: %s", minor, component, version, advice)
 			}
 		}

@@ -113,7 +113,9 @@ func (s Status) verdict(b *plain.Table) {
 	}
 	for _, v := range s.Versions {
 		if v.Advice != "" && s.Healthy {
-			fmt.Fprintf(b, "  newer: %s\n", v.Advice)
+			for line := range strings.SplitSeq(v.Advice, "\n") {
+				fmt.Fprintf(b, "  newer: %s\n", line)
+			}
 		}
 	}
 }

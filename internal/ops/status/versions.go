@@ -17,7 +17,7 @@ type Version struct {
 	Component string    `json:"component"`
 	File      string    `json:"file"`
 	Running   []Running `json:"running"`          // one entry per version, with the file's first
-	Advice    string    `json:"advice,omitempty"` // a newer release, and why to upgrade to it
+	Advice    string    `json:"advice,omitempty"` // a newer release, and why to upgrade to it; containerd may have a line for runc
 }
 
 // Running is one version of a component and the hosts that run it.
@@ -75,6 +75,9 @@ func (s *Status) versions(ob *observe.Observation) {
 			one.Advice = release.Advice(strings.Replace(one.Component, model.APIServer.String(), "kubernetes", 1), one.File)
 		case release.Compare(one.File, release.EtcdForOldClusters) < 0:
 			one.Advice = "etcd " + one.File + " has known flaws; artifacts.versions.etcd: " + release.EtcdForOldClusters + " fixes them"
+		}
+		if v == model.Containerd && len(one.Running) > 0 && ob.Goal.InstallsRuntime() {
+			one.Advice = strings.TrimSpace(one.Advice + "\n" + release.Advice("runc", ob.Goal.Artifacts.Versions.Runc))
 		}
 		s.Versions = append(s.Versions, one)
 	}

@@ -113,6 +113,17 @@ var EtcdBinaries = []string{"etcd", "etcdctl", "etcdutl"}
 
 var runtime = []string{"containerd", "containerd-shim-runc-v2", "runc"}
 
+// InstallsRuntime reports whether any host gets the cluster file's versions of containerd and runc.
+func (g *Goal) InstallsRuntime() bool {
+	for _, h := range g.Hosts {
+		if s := h.Services[model.Containerd]; s != nil && !s.IsAdopted() && !h.Origin.Found() && !h.Inputs.OwnRuntime &&
+			!h.Inputs.PackagedRuntime {
+			return true
+		}
+	}
+	return false
+}
+
 // Needed returns the binaries and images that quorate uploads to a cluster's hosts of one architecture.
 func Needed(file *spec.Cluster, arch string) artifact.Needed {
 	if slices.Contains(file.Spec.CPUArchs(), arch) && !slices.ContainsFunc(file.Spec.Hosts, func(h spec.Host) bool {

@@ -28,12 +28,15 @@ func (o *Observation) ChangeNotes() []string {
 	return slices.Concat(o.rollbackNote(), o.tunnels(), o.emptyEtcd(), o.knownFlaws(), o.kubeVIPFailover())
 }
 
-// knownFlaws warns before a cluster is created with a vulnerable component.
-func (o *Observation) knownFlaws() []string {
-	if etcd := o.Goal.Artifacts.Versions.Etcd; o.Have.CAsCreated.Is(false) && release.Flawed("etcd", etcd) {
-		return []string{release.Advice("etcd", etcd)}
+// knownFlaws warns before a cluster is created with a vulnerable or unmaintained component.
+func (o *Observation) knownFlaws() (out []string) {
+	for _, name := range []string{"etcd", "containerd", "runc"} {
+		version := o.Goal.Artifacts.Versions.Get(name)
+		if o.Have.CAsCreated.Is(false) && (release.Flawed(name, version) || release.Unmaintained(name, version) && o.Goal.InstallsRuntime()) {
+			out = append(out, release.Advice(name, version))
+		}
 	}
-	return nil
+	return out
 }
 
 // externalLBNotes lists the API servers that the operator must add to an external load balancer, or remove from it.
