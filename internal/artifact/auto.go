@@ -14,8 +14,9 @@ import (
 	"time"
 )
 
-// reachTime is how long the upstream download server may take to respond before it counts as unreachable.
-const reachTime = 3 * time.Second
+// reachTime is how long the upstream download server may take to respond before it counts as unreachable. It allows for one lost
+// DNS query, which resolvers repeat after 5 s.
+const reachTime = 8 * time.Second
 
 // Auto is the default Source. It uses whatever the store has, from any source. For the rest it uses the first that is available: a bundle
 // next to the cluster file, the upstream downloads, conda-forge's builds, or the Go modules.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"quorate.dev/quorate/internal/util/testenv"
@@ -169,4 +170,24 @@ func TestAutoBuildsItsOwn(t *testing.T) {
 	if _, err := auto(t, s, "", nowhere, Trust{}).Fetch(t.Context(), v, "amd64", []string{"quorate-test"}, nil); !errors.Is(err, errNoGo) {
 		t.Errorf("%v", err)
 	}
+}
+
+// delayed is a server that responds after that time.
+type delayed time.Duration
+
+func (d delayed) RoundTrip(r *http.Request) (*http.Response, error) {
+	time.Sleep(time.Duration(d))
+	if err := r.Context().Err(); err != nil {
+		return nil, err
+	}
+	return httptest.NewRecorder().Result(), nil
+}
+
+func TestProbeOutlastsALostDNSQuery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := Upstream{bases: map[string]string{"dl.k8s.io": nowhere}, client: &http.Client{Transport: delayed(6 * time.Second)}}
+		if err := u.reachable(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
 }

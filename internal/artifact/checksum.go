@@ -56,7 +56,7 @@ func (u *Upstream) digestAt(ctx context.Context, url string) (string, error) {
 	}
 	f.Close()
 	defer os.Remove(f.Name())
-	if _, err := u.attempt(ctx, url, f.Name(), teller("", nil)); err != nil {
+	if _, err := attempt(ctx, u.client, url, f.Name(), teller("", nil)); err != nil {
 		return "", err
 	}
 	sum, _, err := localfile.Digest(f.Name())

@@ -10,6 +10,8 @@ import (
 	"path"
 	"time"
 
+	"oras.land/oras-go/v2/registry/remote"
+
 	"quorate.dev/quorate/internal/util/localfile"
 	"quorate.dev/quorate/internal/util/wait"
 )
@@ -29,7 +31,7 @@ func (e gone) Error() string {
 }
 
 // download saves url to the file part, resuming an earlier attempt or run. That is safe because part is named after the expected digest.
-func (u *Upstream) download(ctx context.Context, url, want, part string, tell telling) error {
+func (u *Upstream) download(ctx context.Context, client remote.Client, url, want, part string, tell telling) error {
 	var last error
 	for range attempts {
 		if last != nil {
@@ -38,7 +40,7 @@ func (u *Upstream) download(ctx context.Context, url, want, part string, tell te
 				return fmt.Errorf("%s: %w", url, ctx.Err())
 			}
 		}
-		resumed, err := u.attempt(ctx, url, part, tell)
+		resumed, err := attempt(ctx, client, url, part, tell)
 		switch {
 		case ctx.Err() != nil:
 			return fmt.Errorf("%s: %w", url, ctx.Err())
@@ -69,7 +71,7 @@ func (u *Upstream) download(ctx context.Context, url, want, part string, tell te
 }
 
 // attempt downloads the rest of part. resumed reports whether existing data was reused.
-func (u *Upstream) attempt(ctx context.Context, url, part string, tell telling) (resumed bool, err error) {
+func attempt(ctx context.Context, client remote.Client, url, part string, tell telling) (resumed bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	watch := time.AfterFunc(stall, func() { cancel(fmt.Errorf("no data received for %s", stall)) })
@@ -91,7 +93,7 @@ func (u *Upstream) attempt(ctx context.Context, url, part string, tell telling) 
 	if at > 0 {
 		req.Header.Set("Range", fmt.Sprintf("bytes=%d-", at))
 	}
-	resp, err := u.client.Do(req)
+	resp, err := client.Do(req)
 	if err != nil {
 		return false, cut(ctx, url, err)
 	}

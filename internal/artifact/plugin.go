@@ -96,8 +96,9 @@ func (a *Auto) PluginImages(ctx context.Context, v Versions, arch string, refs [
 	if err != nil || have != nil {
 		return have[pluginTar], err
 	}
-	return a.store.imageSet(ctx, key, pluginSet, imgs, v, progress, func(img image, _ string) (v1.Image, error) {
-		got, err := a.upstream.pull(ctx, img.name, arch)
+	tell := teller(key.Component, progress)
+	return a.store.imageSet(ctx, key, pluginSet, imgs, v, progress, func(img image, dir string) (v1.Image, error) {
+		got, err := a.upstream.pull(ctx, img.name, arch, dir, tell)
 		if err != nil {
 			return nil, fmt.Errorf("get an image of the network plugin: %w; if its registry is unreachable, provide a bundle, or a mirror "+
 				"in artifacts.baseURLs with the output of quorate artifacts checksums", err)

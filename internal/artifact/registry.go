@@ -3,17 +3,19 @@ package artifact
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"oras.land/oras-go/v2/errdef"
 )
 
 // pullFormat begins the recipe of a set of pulled images.
 const pullFormat = "1\n"
 
 // Images pulls the named images and packs them as published; their layers are
-// checked against the digests of their manifests while they are read.
+// checked against the digests of their manifests.
 func (u *Upstream) Images(ctx context.Context, v Versions, arch, set string, names []string, progress func(Event)) (File, error) {
 	imgs, err := imagesOf(names)
 	if err != nil {
@@ -32,11 +34,22 @@ func (u *Upstream) Images(ctx context.Context, v Versions, arch, set string, nam
 		recipe = fmt.Appendf(recipe, "%s\n", own[img.name][0].SHA256)
 	}
 	key := imageKey("upstream", set, arch, v, recipe)
+	tell := teller(key.Component, progress)
 	return u.store.imageSet(ctx, key, set, imgs, v, progress, func(img image, dir string) (v1.Image, error) {
 		if files := own[img.name]; files != nil {
 			return buildImage(img, files, nil, arch, dir)
 		}
-		return u.pull(ctx, img.ref(v), arch)
+		got, err := u.pull(ctx, img.ref(v), arch, dir, tell)
+		if img.name != "etcd" || !errors.As(err, new(UnpinnedError)) || !errors.Is(err, errdef.ErrNotFound) {
+			return got, err
+		}
+		// Releases of etcd are copied to the registry by hand, so one may be missing.
+		tell("checksum", img.ref(v)+" is not published; packing it from the binaries of that release", 0, 0)
+		files, err := u.Fetch(ctx, v, arch, img.programs, progress)
+		if err != nil {
+			return nil, err
+		}
+		return buildImage(img, files, nil, arch, dir)
 	})
 }
 
@@ -65,7 +78,8 @@ func (u *Upstream) pinnedImages(v Versions, arch, set, tar string, refs []string
 }
 
 // pull opens an image in its registry or that registry's mirror, by the pinned digest or the one that the upstream registry reports.
-func (u *Upstream) pull(ctx context.Context, ref, arch string) (v1.Image, error) {
+// Its layers are downloaded to dir when they are read.
+func (u *Upstream) pull(ctx context.Context, ref, arch, dir string, tell telling) (v1.Image, error) {
 	digest, err := u.manifest(ctx, ref)
 	if err != nil {
 		return nil, err
@@ -73,7 +87,9 @@ func (u *Upstream) pull(ctx context.Context, ref, arch string) (v1.Image, error)
 	host, rest, _ := strings.Cut(ref, "/")
 	rest, _, _ = strings.Cut(rest, ":")
 	from := cmp.Or(u.bases[host], "https://"+host) + "/" + rest
-	img, err := u.registry(ctx, from).image(digest.String(), arch)
+	r := u.registry(ctx, from)
+	r.dir, r.tell = dir, tell
+	img, err := r.image(digest.String(), arch)
 	if err != nil {
 		return nil, fmt.Errorf("pull %s@%s: %w; check the version, and artifacts.baseURLs if you use a mirror", from, digest, err)
 	}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -25,18 +27,26 @@ import (
 type repository struct {
 	ctx context.Context // images are read lazily, by methods that take no context
 	at  *remote.Repository
+
+	upstream *Upstream
+	blobs    string // the URL of a blob, without its digest
+	dir      string // where layers are downloaded to
+	tell     telling
 }
 
 func (u *Upstream) registry(ctx context.Context, url string) repository {
 	scheme, rest, _ := strings.Cut(url, "://")
 	host, name, _ := strings.Cut(rest, "/")
-	return repository{ctx, &remote.Repository{Reference: registry.Reference{Registry: host, Repository: name}, PlainHTTP: scheme == "http",
-		Client: &auth.Client{Client: &http.Client{Transport: retry.NewTransport(u.client.Transport)}, Cache: auth.NewCache()}}}
+	at := &remote.Repository{Reference: registry.Reference{Registry: host, Repository: name}, PlainHTTP: scheme == "http",
+		Client: &auth.Client{Client: &http.Client{Transport: retry.NewTransport(u.client.Transport)}, Cache: auth.NewCache()}}
+	return repository{ctx: ctx, at: at, upstream: u, blobs: scheme + "://" + at.Reference.Host() + "/v2/" + name + "/blobs/"}
 }
 
 // manifest fetches the manifest or index for a tag or digest.
 func (r repository) manifest(ref string) ([]byte, oci.Descriptor, error) {
-	d, text, err := oras.FetchBytes(r.ctx, r.at, ref, oras.DefaultFetchBytesOptions)
+	ctx, cancel := context.WithTimeout(r.ctx, stall)
+	defer cancel()
+	d, text, err := oras.FetchBytes(ctx, r.at, ref, oras.DefaultFetchBytesOptions)
 	return text, d, err
 }
 
@@ -78,7 +88,9 @@ type pulled struct {
 func (p pulled) MediaType() (types.MediaType, error) { return p.kind, nil }
 func (p pulled) RawManifest() ([]byte, error)        { return p.text, nil }
 func (p pulled) RawConfigFile() ([]byte, error) {
-	return content.FetchAll(p.ctx, p.at.Blobs(), p.says.Config)
+	ctx, cancel := context.WithTimeout(p.ctx, stall)
+	defer cancel()
+	return content.FetchAll(ctx, p.at.Blobs(), p.says.Config)
 }
 
 func (p pulled) LayerByDigest(h v1.Hash) (partial.CompressedLayer, error) {
@@ -101,24 +113,16 @@ func (l pulledLayer) MediaType() (types.MediaType, error) {
 	return types.MediaType(l.is.MediaType), nil
 }
 
+// Compressed downloads and verifies the whole layer, and then opens it.
 func (l pulledLayer) Compressed() (io.ReadCloser, error) {
-	body, err := l.at.Blobs().Fetch(l.ctx, l.is)
+	sum, err := l.Digest()
 	if err != nil {
 		return nil, err
 	}
-	return checkedBlob{content.NewVerifyReader(body, l.is), body}, nil
-}
-
-// checkedBlob returns an error instead of io.EOF if its content does not match its digest.
-type checkedBlob struct {
-	from *content.VerifyReader
-	io.Closer
-}
-
-func (b checkedBlob) Read(p []byte) (int, error) {
-	n, err := b.from.Read(p)
-	if err == io.EOF {
-		err = cmp.Or(b.from.Verify(), err)
+	ctx, part := auth.AppendRepositoryScope(l.ctx, l.at.Reference, auth.ActionPull), filepath.Join(l.dir, sum.Hex+".part")
+	tell := func(what, text string, n, _ int) { l.tell(what, text, n, int(l.is.Size)) }
+	if err := l.upstream.download(ctx, l.at.Client, l.blobs+sum.String(), sum.Hex, part, tell); err != nil {
+		return nil, err
 	}
-	return n, err
+	return os.Open(part)
 }

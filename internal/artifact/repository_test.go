@@ -9,9 +9,11 @@ import (
 	"path"
 	"strings"
 	"testing"
+	"time"
 )
 
-// The registry requires a token and serves an index. Any content that it alters is rejected.
+// The registry requires a token and serves an index. Any content that it alters is rejected. It drops the connection in the
+// middle of the layer, so only a resumed download can succeed.
 func TestRegistryIsChecked(t *testing.T) {
 	blobs, kinds := map[string]string{}, map[string]string{}
 	put := func(kind, text string) (sum, fields string) {
@@ -40,7 +42,12 @@ func TestRegistryIsChecked(t *testing.T) {
 				}
 				w.Header().Set("Content-Type", kinds[sum])
 				w.Header().Set("Docker-Content-Digest", sum)
-				fmt.Fprint(w, text)
+				if sum == layer && r.Header.Get("Range") == "" {
+					w.Header().Set("Content-Length", fmt.Sprint(len(text)))
+					fmt.Fprint(w, text[:3])
+					return
+				}
+				http.ServeContent(w, r, "", time.Time{}, strings.NewReader(text))
 			}
 		}))
 		defer server.Close()
@@ -51,6 +58,7 @@ func TestRegistryIsChecked(t *testing.T) {
 		if err := errors.Join(err, err2, err3); err != nil {
 			t.Fatal(err)
 		}
+		u.pause = 0
 		if _, err = u.Images(t.Context(), resolved(t), "amd64", "tests", []string{"pause"}, nil); (err == nil) != (spoiled == "") {
 			t.Errorf("%s changed: %v", name, err)
 		}

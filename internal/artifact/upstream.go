@@ -183,7 +183,7 @@ func (u *Upstream) take(ctx context.Context, r offer, version, arch string, miss
 		return nil, "", err
 	}
 	part := filepath.Join(u.store.root, "download", want+".part")
-	if err := u.download(ctx, url, want, part, tell); err != nil {
+	if err := u.download(ctx, u.client, url, want, part, tell); err != nil {
 		return nil, "", err
 	}
 	defer os.Remove(part)

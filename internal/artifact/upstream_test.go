@@ -280,3 +280,15 @@ func TestUpstreamImages(t *testing.T) {
 		t.Errorf("an image that is not there: %v", err)
 	}
 }
+
+func TestUnpublishedEtcdImageIsPacked(t *testing.T) {
+	m, v := newMirror(t), resolved(t)
+	dir, name := "/gh/etcd-io/etcd/releases/download/v"+v.Etcd+"/", "etcd-v"+v.Etcd+"-linux-amd64.tar.gz"
+	m.files[dir+name] = archive(t, "x/etcd", "the released etcd", "x/etcdctl", "ctl", "x/etcdutl", "utl")
+	m.files[dir+"SHA256SUMS"] = []byte(sumOf(m.files[dir+name]) + "  " + name + "\n")
+	f, err := upstreamAt(t, newStore(t), m).Images(t.Context(), v, "amd64", "tests", []string{"etcd"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	testenv.Contains(t, string(testenv.ReadFile(t, f.Path)), "the released etcd", "registry.k8s.io/etcd:"+v.Etcd+"-0")
+}
