@@ -30,6 +30,7 @@ type StatusError struct {
 	Status int    `xml:"-"`
 	Code   string // such as AccessDenied
 	Region string // the bucket's, if the request was for another
+	moved  bool   // the next request goes to that region's endpoint
 }
 
 func (e *StatusError) Error() string {
@@ -70,7 +71,7 @@ func (c *Client) do(ctx context.Context, r request, read func(*http.Response) er
 func temporary(err error) bool {
 	if e, ok := errors.AsType[*StatusError](err); ok {
 		return e.Status >= 500 && e.Status != http.StatusNotImplemented || e.Status == http.StatusTooManyRequests ||
-			e.Code == "RequestTimeout" || e.Region != "" && e.Status >= 400
+			e.Code == "RequestTimeout" || e.Region != "" && e.Status >= 400 || e.moved
 	}
 	_, final := errors.AsType[finalError](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
@@ -82,6 +83,8 @@ var canonicalPath = strings.NewReplacer("+", "%20", "%2F", "/")
 
 var regionName = regexp.MustCompile(`^[A-Za-z0-9-]{1,63}$`)
 
+var awsEndpoint = regexp.MustCompile(`^s3(\.[a-z0-9-]+)?\.amazonaws\.com$`)
+
 func (c *Client) attempt(ctx context.Context, r request, read func(*http.Response) error) error {
 	key, err := c.credentials(ctx)
 	if err != nil {
@@ -92,8 +95,9 @@ func (c *Client) attempt(ctx context.Context, r request, read func(*http.Respons
 		ctx, cancel = context.WithTimeout(ctx, c.timeout)
 		defer cancel()
 	}
-	to := url.URL{Scheme: c.base.Scheme, Host: c.base.Host, Path: r.path, RawQuery: strings.ReplaceAll(r.query.Encode(), "+", "%20"),
-		RawPath: canonicalPath.Replace(url.QueryEscape(r.path))}
+	region := c.region.Load().(string)
+	to := url.URL{Scheme: c.base.Scheme, Host: c.host.Load().(string), Path: r.path,
+		RawQuery: strings.ReplaceAll(r.query.Encode(), "+", "%20"), RawPath: canonicalPath.Replace(url.QueryEscape(r.path))}
 	req, err := http.NewRequestWithContext(ctx, r.method, to.String(), nil)
 	if err != nil {
 		return finalError{err}
@@ -110,7 +114,6 @@ func (c *Client) attempt(ctx context.Context, r request, read func(*http.Respons
 			req.Header.Set("Expect", "100-continue") // lets the server refuse before the body is sent
 		}
 	}
-	region := c.region.Load().(string)
 	key.sign(req, region, hex.EncodeToString(sum.Sum(nil)), time.Now().UTC())
 	response, err := c.http.Do(req)
 	if err != nil {
@@ -120,11 +123,14 @@ func (c *Client) attempt(ctx context.Context, r request, read func(*http.Respons
 	if response.StatusCode == http.StatusOK {
 		return read(response)
 	}
-	e := &StatusError{Host: c.base.Host, Status: response.StatusCode}
+	e := &StatusError{Host: to.Host, Status: response.StatusCode}
 	_ = xml.NewDecoder(io.LimitReader(response.Body, 1<<12)).Decode(e) // the status says enough
 	if e.Region = cmp.Or(e.Region, response.Header.Get("X-Amz-Bucket-Region")); e.Region == region || !regionName.MatchString(e.Region) {
 		e.Region = ""
 	} else {
+		if e.moved = e.Status == http.StatusMovedPermanently && awsEndpoint.MatchString(to.Host); e.moved {
+			c.host.Store("s3." + e.Region + ".amazonaws.com")
+		}
 		c.region.Store(e.Region)
 	}
 	return e

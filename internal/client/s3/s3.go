@@ -34,6 +34,7 @@ type Client struct {
 	credentials func(context.Context) (Credentials, error)
 	http        *http.Client
 	region      atomic.Value
+	host        atomic.Value    // base.Host, or the AWS endpoint of the bucket's region
 	bucketHost  atomic.Bool     // the bucket has turned out to be in the host name
 	pauses      []time.Duration // before each retry
 	timeout     time.Duration   // of one attempt; 0: none
@@ -62,6 +63,7 @@ func New(cfg Config) (*Client, error) {
 		pauses: []time.Duration{200 * time.Millisecond, time.Second, 3 * time.Second},
 		// A redirect would turn a PUT into a GET, and could send a session token to another host.
 		http: &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
+	c.host.Store(base.Host)
 	c.region.Store(cmp.Or(cfg.Region, "us-east-1"))
 	return c, nil
 }

@@ -1,0 +1,34 @@
+package s3
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+)
+
+// regional responds in memory, as AWS does for a bucket in that region.
+type regional string
+
+func (region regional) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	if !strings.Contains(r.URL.Host, string(region)) || !strings.Contains(r.Header.Get("Authorization"), string(region)) {
+		w.Header().Set("X-Amz-Bucket-Region", string(region))
+		w.WriteHeader(http.StatusMovedPermanently)
+	}
+	return w.Result(), nil
+}
+
+func TestOnlyAWSRedirectsToAnotherRegion(t *testing.T) {
+	for host, follows := range map[string]bool{"s3.us-east-1.amazonaws.com": true, "s3.example.com": false} {
+		c, err := New(Config{URL: "https://" + host + "/bucket", Credentials: Credentials{ID: "id", Secret: "secret"}.Static()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.http.Transport, c.pauses = regional("eu-west-1"), []time.Duration{0}
+		if _, err := c.Get(t.Context(), "object", 1); (err == nil) != follows {
+			t.Errorf("%s: %v", host, err)
+		}
+	}
+}
