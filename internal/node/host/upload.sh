@@ -61,6 +61,7 @@ receive() {
 		exit 1
 	fi
 	chown -- "$5" "$1.partial" && chmod -- "$4" "$1.partial" || exit 1
-	sync -- "$1.partial" 2>/dev/null || sync
+	case $(sync --version 2>/dev/null) in *uutils*) only=-d ;; *) only= ;; esac # without -d, it waits for every file system
+	sync $only -- "$1.partial" 2>/dev/null || sync
 	mv -fT -- "$1.partial" "$1" || exit 1
 }

@@ -6,7 +6,7 @@
 # ignores manifests whose names start with a dot, as do the readers of the conf.d and unit directories that quorate writes to.
 set -u
 umask 077
-K= placed=0 sums= modes=
+K= placed=0 sums= modes= only=
 NL='
 '
 
@@ -153,7 +153,9 @@ flush() {
 		shift
 		n=$((n - 1))
 	done
-	[ $# -eq 0 ] || sync -- "$@" 2>/dev/null || sync
+	[ $# -gt 0 ] || return 0
+	case $(sync --version 2>/dev/null) in *uutils*) only=-d ;; esac # without -d, it waits for every file system
+	sync $only -- "$@" 2>/dev/null || sync
 }
 
 # place MODE OWNER PATH: renames the staged file over its target, or else corrects the target's owner and mode.
@@ -178,5 +180,5 @@ sync_dirs() {
 		shift
 		n=$((n - 1))
 	done
-	[ $placed -eq 0 ] || sync -- "$@" 2>/dev/null || sync
+	[ $placed -eq 0 ] || sync $only -- "$@" 2>/dev/null || sync
 }

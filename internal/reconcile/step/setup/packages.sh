@@ -20,12 +20,17 @@ run() {
 # Timeouts are short, so that an unreachable mirror is reported within seconds.
 get() {
 	export DEBIAN_FRONTEND=noninteractive LC_ALL=C RES_OPTIONS="timeout:5 attempts:1"
+	export NEEDRESTART_SUSPEND=1 # or Ubuntu restarts services with outdated libraries, on all hosts at once
 	mirror_error=
 	if command -v apt-get >/dev/null; then
 		apt="apt-get -q -y -o DPkg::Lock::Timeout=600 -o Acquire::Retries=0 -o Acquire::http::Timeout=10 -o Acquire::https::Timeout=10"
 		missing=$1
 		set -- $apt --no-install-recommends -o Dpkg::Options::=--force-confold install $1
-		run "$@" || { [ -z "$mirror_error" ] && run $apt update && run "$@"; } && return
+		run "$@" && return
+		if [ -z "$mirror_error" ]; then
+			run $apt update || printf '%s\n' "$output" >&2 # an unrelated repository may have failed
+			run "$@" && return
+		fi
 	elif command -v dnf >/dev/null; then
 		missing=$2
 		run dnf install -y --setopt=timeout=10 --setopt=retries=2 $2 && return

@@ -33,6 +33,8 @@ func TestPackageSources(t *testing.T) {
 	}{
 		{"there", "exit 0", "1 calls", false},
 		{"old lists", `case $* in *update) touch "$0.new" ;; *) [ -e "$0.new" ] || { echo "E: 404  Not Found"; exit 100; } ;; esac`, "3 calls", false},
+		{"a retired repository", `case $* in *update) touch "$0.new"; exit 100 ;; *) [ -e "$0.new" ] ;; esac`, "3 calls", false},
+		{"needrestart", `[ -n "$NEEDRESTART_SUSPEND" ]`, "1 calls", false},
 		{"unreachable", `echo "E: Failed to fetch http://deb.example/nft.deb  Could not connect to deb.example:80 (192.0.2.1), connection timed out"
 exit 100`, "its package mirror does not respond (Could not connect to deb.example:80 (192.0.2.1), connection timed out); " +
 			"configure a working one, or install manually: curl nftables\n1 calls", true},
