@@ -28,7 +28,7 @@ var osPaths = []string{
 	"/etc/fstab", "/etc/machine-id", "/var/lib/dbus/machine-id", "/etc/os-release", "/etc/resolv.conf",
 	"/etc/hosts", "/etc/.quorate-hosts", // the second is renamed over the first
 	"/etc/nsswitch.conf", "/run/nscd", // name resolution
-	"/etc/ssh", "/etc/NetworkManager", "/etc/sudoers.d", "/etc/cloud", "/var/lib/cloud",
+	"/etc/ssh", "/etc/NetworkManager", "/etc/sudoers.d", "/etc/cloud", "/var/lib/cloud", "/etc/fapolicyd",
 	"/etc/passwd", "/etc/default", "/etc/sysconfig", "/etc/environment", "/etc/profile.d",
 	"/etc/crontab", "/etc/cron.d", "/etc/cron.hourly", "/etc/cron.daily", "/etc/cron.weekly", "/etc/cron.monthly", "/var/spool/cron",
 	"/etc/nginx", "/etc/haproxy", "/etc/keepalived", // distribution defaults

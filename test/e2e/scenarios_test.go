@@ -229,6 +229,7 @@ var scenarios = []scenario{
 	{"kubeadm-drills", inRelease, 330, hosts(3, 1).kubeadm().then(forDrills).created(), nil, testDrillKubeadm, drilling},
 	{"kubeadm-ipv6", inRelease, 300, ipv6.kubeadm(), nil, testNetworkIPv6, nil},
 	{"kubeadm-routed-worker", inRelease, 240, routed.kubeadm(), nil, testNetworkSegments, nil},
+	{"sudo-rs-gawk", inRelease, 240, hosts(1, 1), nil, testOtherTools, hostChecks},
 	{"mixed-debian", inRelease, 150, hosts(3, 1, "--os", "debian:13,cp2=debian:11,cp3=debian:12,w1=debian:11"), nil, testSystems, hostChecks},
 	{"kubeadm-mixed-debian", inRelease, 240, hosts(3, 1, "--os", "debian:12,cp1=debian:13").kubeadm(), nil, testSystems, hostChecks},
 	{"adopt-behind-dead-haproxy", inRelease, 200, hosts(2, 1), nil, testAdoptBehindDeadHAProxy, adoption},

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -52,8 +53,11 @@ func judge(t Target, h Host, at layout.Layout) (out finding.List) {
 		out.Addf(finding.Warning, "memory", "increase memory to at least 2 GB", "only %s of memory", mega(h.MemoryBytes))
 	}
 	if h.bridge == "no" {
-		out.Addf(finding.Error, "br_netfilter", "install the kernel's extra modules package, or boot a kernel that has it",
-			"the kernel has no br_netfilter module")
+		fix := "install the kernel's extra modules package, or boot a kernel that has it"
+		if strings.HasSuffix(h.installer, "dnf") && strings.Contains(h.kernelRelease, ".el") { // the plain name means the newest kernel's
+			fix = "run `dnf install -y " + host.Quote("kernel-modules-extra-"+h.kernelRelease) + "`; or boot a kernel that has it"
+		}
+		out.Addf(finding.Error, "br_netfilter", fix, "the kernel has no br_netfilter module")
 	}
 	if len(t.Lacks) > 0 && h.installer == "" {
 		out.Addf(finding.Error, "commands", "install them yourself; quorate uses apt-get or dnf and found neither", "%s missing",
@@ -63,7 +67,7 @@ func judge(t Target, h Host, at layout.Layout) (out finding.List) {
 		out.Addf(finding.Warning, "runtimes", "stop it unless something else needs it; the kubelet will use a different runtime",
 			"a container runtime that quorate cannot use listens on %s", strings.Join(h.runtimes, ", "))
 	}
-	out = slices.Concat(out, versions(t, h), links(t, h), network(h), disks(t, h, at))
+	out = slices.Concat(out, versions(t, h), links(t, h), execution(t, h, at), network(h), disks(t, h, at))
 	if h.selinux == "1" {
 		fix := "set it to permissive, or be prepared to write policy: quorate is untested with the SELinux policies of RHEL and Fedora"
 		if t.PeerPort != "" { // haproxy_selinux(8)
@@ -106,6 +110,26 @@ func links(t Target, h Host) (out finding.List) {
 	}
 	out.Addf(level, "symlinks", "use a bind mount instead", "systemd may refuse to start a service whose directory is a symbolic link: %s",
 		strings.Join(linked, ", "))
+	return out
+}
+
+// execution checks that a new host may run the binaries in quorate's store.
+func execution(t Target, h Host, at layout.Layout) (out finding.List) {
+	if t.New && h.noexec != "" {
+		// Unless another flag is set, mount ignores exec, and the bind mount inherits noexec.
+		fix := fmt.Sprintf("run `mkdir -p %[1]s`, `echo '%[1]s %[1]s none bind,exec,nosuid,nodev 0 0' >>/etc/fstab` and `mount %[1]s`",
+			at.Own.State)
+		if h.noexec == at.Own.State || h.noexec == at.Own.Store {
+			fix = "run `mount -o remount,bind,exec " + h.noexec + "`, and remove noexec from its line in /etc/fstab"
+		}
+		out.Addf(finding.Error, "noexec", fix, "%s is mounted with noexec, so the binaries in %s cannot run", h.noexec, at.Own.Store)
+	}
+	if t.New && h.fapolicyd {
+		dirs := strings.Join([]string{at.Own.State, at.Own.BinDir, at.CNI.Bin, at.Containerd.State, at.Kubelet.Root}, " ")
+		out.Addf(finding.Error, "fapolicyd", "run `printf 'allow perm=any all : dir=%s/\\n' "+dirs+
+			" >/etc/fapolicyd/rules.d/80-quorate.rules` and `systemctl restart fapolicyd`",
+			"fapolicyd is enforcing, and none of its rules names %s, where quorate installs binaries", at.Own.State)
+	}
 	return out
 }
 

@@ -49,6 +49,10 @@ type Host struct {
 	zone, firewalld                      string // the interface's zone ("" for the default); that zone's rich rules and the trusted sources
 	etcdTakes                            int64  // the size of etcd's existing data, in bytes
 
+	kernelRelease string // as uname -r prints it
+	noexec        string // the mount point of the store, if it forbids running programs
+	fapolicyd     bool   // it is enforcing, and has no rule for the store
+
 	pods forPods
 }
 
@@ -86,6 +90,7 @@ func read(id model.HostID, a host.Reply) Host {
 		Space:       disk.Parse(a.Text("space")),
 		nameservers: strings.Fields(a.Text("resolv")), runtimes: strings.Fields(a.Text("runtimes")),
 		firewalls: strings.Fields(a.Text("active")), bridge: a.Text("bridge"), installer: a.Text("installer"), selinux: a.Text("selinux"),
+		kernelRelease: a.Text("kernel"), noexec: a.Text("noexec"), fapolicyd: a.Text("fapolicyd") != "",
 		noPluginDir: a.Text("noplugindir") != "", linked: strings.Fields(a.Text("links")),
 		readonly: a.Text("readonly"), ufw: a.Text("ufw"), zone: a.Text("zone"), firewalld: a.Text("firewalld"),
 		kernel: versionIn(a.Text("kernel")), systemd: versionIn(a.Text("systemd")), nft: versionIn(a.Text("nft"))}

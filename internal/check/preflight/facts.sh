@@ -43,6 +43,9 @@ frame "noplugindir"; d=$AT_VOLUME_PLUGINS; until [ -d "$d/" ]; do d=${d%/*}; don
 # Free and total blocks and inodes for each directory, or for its nearest ancestor that exists.
 above() { d=$1; while [ ! -d "$d" ]; do d=${d%/*}; d=${d:-/}; done; echo "$d"; }
 frame "space"; for d in $DATA $ETCD; do stat -f -c "$d %S %a %b %d %c" "$(above "$d")" 2>/dev/null; done
+frame "noexec"; findmnt -rn -o TARGET,OPTIONS -T "$(above "$AT_STORE")" 2>/dev/null | tail -n 1 | sed -n 's/ .*,noexec.*//p'
+frame "fapolicyd"; [ "$(systemctl is-active fapolicyd 2>/dev/null)" != active ] || grep -qs '^permissive *= *1' /etc/fapolicyd/fapolicyd.conf ||
+	grep -qs "^allow.*$AT_STATE" /etc/fapolicyd/*.rules || echo yes
 frame "links"; for d in $AT_KUBELET $ETCD; do [ ! -L "$d" ] || echo "$d"; done
 frame "etcd"; [ -z "$ETCD" ] || du -skx "$ETCD" 2>/dev/null | sed 's/[^0-9].*//'
 frame "fsync"

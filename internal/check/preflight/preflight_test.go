@@ -61,6 +61,8 @@ func TestFindings(t *testing.T) {
 		{"bridge", "no", "br_netfilter", finding.Error, "br_netfilter"},
 		{"runtimes", "/var/run/cri-dockerd.sock", "runtimes", finding.Warning, "cannot use listens on /var/run/cri-dockerd.sock"},
 		{"links", "/var/lib/etcd\n/var/lib/kubelet", "symlinks", finding.Error, "symbolic link: /var/lib/kubelet"},
+		{"noexec", "/var", "noexec", finding.Error, "/var is mounted with noexec"},
+		{"fapolicyd", "yes", "fapolicyd", finding.Error, "none of its rules names /var/lib/quorate"},
 		{"route", "", "route", finding.Warning, "no default route"},
 		{"resolv", "10.0.0.1\n127.0.0.53", "resolv", finding.Warning, "127.0.0.53"},
 		{"resolv", "::1", "resolv", finding.Warning, "::1"},
@@ -93,6 +95,13 @@ func TestFindings(t *testing.T) {
 		if f := r.Findings[0]; (c.level == finding.Error) != f.Blocks(nil) || f.Blocks([]string{c.check}) || f.Blocks([]string{"all"}) {
 			t.Errorf("%s %q: what blocks cannot be told or ignored", c.frame, c.answer)
 		}
+	}
+}
+
+func TestModulesOfTheRunningKernel(t *testing.T) {
+	r := pair(t, all, map[string]string{"bridge": "no", "installer": "/usr/bin/dnf", "kernel": "6.12.0-55.el10_0.x86_64"})
+	if len(r.Findings) != 1 || !strings.Contains(r.Findings[0].Fix, "kernel-modules-extra-6.12.0-55.el10_0.x86_64") {
+		t.Errorf("%+v", r.Findings)
 	}
 }
 
