@@ -58,6 +58,9 @@ zip zip
 promtool prometheus
 strace strace
 shellcheck shellcheck
+dnf dnf
+rpmbuild rpm
+createrepo_c createrepo-c
 chromium chromium
 qemu-aarch64-static qemu-user-static
 qemu-system-x86_64 qemu-system-x86

@@ -32,7 +32,7 @@ var osPaths = []string{
 	"/etc/passwd", "/etc/default", "/etc/sysconfig", "/etc/environment", "/etc/profile.d",
 	"/etc/crontab", "/etc/cron.d", "/etc/cron.hourly", "/etc/cron.daily", "/etc/cron.weekly", "/etc/cron.monthly", "/var/spool/cron",
 	"/etc/nginx", "/etc/haproxy", "/etc/keepalived", // distribution defaults
-	"/etc/apt", "/usr/share/keyrings",
+	"/etc/apt", "/etc/dnf", "/etc/yum.repos.d", "/usr/share/keyrings",
 	"/run/netns", "/run/systemd",
 	"/var/lib/docker",                    // Docker may share the container runtime
 	"/var/run/cri-dockerd.sock",          // another runtime

@@ -12,7 +12,7 @@ var (
 	installers  = area{"internal/ops/adopt/", "internal/render/clone/", "internal/reconcile/goal/", drivers + "edit", "test/foreign/"}
 	staticPods  = area{"internal/render/kubeadm/", drivers + "kubeadmpod/"}
 	balancing   = area{"internal/lb/", "cmd/quorate-lb/"}
-	upgrading   = area{"internal/config/release/", "internal/check/upgrade/"}
+	upgrading   = area{"internal/config/release/", "internal/check/upgrade/", "internal/node/packages/"}
 	recovering  = area{"internal/ops/recovery/", "internal/client/etcd/"}
 	etcdAdmin   = area{"internal/ops/etcdadmin/", "internal/client/etcd/"}
 	drilling    = area{"internal/ops/drill/", "internal/client/traffic/"}

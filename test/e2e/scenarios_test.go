@@ -152,6 +152,7 @@ var scenarios = []scenario{
 	{"kubekey-move-dedicated-etcd", inRelease, 240, hosts(1, 1, "--etcd", "3").on(upgradeFrom), nil, testMoveDedicatedEtcd, installers},
 	{"adopt-move-unmanaged-etcd", inRelease, 180, hosts(1, 1, "--etcd", "1"), nil, testMoveUnmanagedEtcd, adoption},
 	{"upgrade-not-ready", inRelease, 240, hosts(1, 2).on(upgradeFrom), nil, testUpgradeNotReady, upgrading},
+	{"upgrade-packages", inRelease, 420, hosts(1, 1).on(upgradeFrom), nil, testUpgradePackages, upgrading},
 	{"upgrade-emulated", inRelease, 240, hosts(3, 0), nil, testUpgradeEmulated, upgrading},
 	{"kubeadm-custom", inRelease, 270, hosts(3, 0).kubeadm(), nil, testKubeadmCustom, staticPods},
 	{"drill-timeouts", inRelease, 150, hosts(3, 0).then(forDrills).created(), nil, testDrillTimeouts, drilling},

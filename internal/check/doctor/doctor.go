@@ -99,6 +99,7 @@ var checks = []struct {
 	{"taints", (*Seen).taints, ""},
 	{"version", (*Seen).replacedBinaries, ""},
 	{"files", (*Seen).alteredFiles, "node-files runtime files version"},
+	{"version", (*Seen).stalePackages, "version"},
 }
 
 // Judge runs the checks and returns the diagnosis. problems and unknown come from the cluster's status.

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/packages"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
@@ -33,6 +34,7 @@ type Seen struct {
 	unknown    []string
 	hosts      map[model.HostID]host.Reply
 	processes  map[model.HostID]*processes
+	packages   map[model.HostID]*packages.State
 	located    map[model.HostID]string // where unresponsive hosts were found
 	kubeconfig *clientapi.Config       // this machine's, or nil
 
@@ -88,6 +90,7 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 			return err
 		})
 	}
+	s.queryPackages(ctx, hosts, ask)
 	if api != nil {
 		s.queryAPI(ctx, hosts, api, ask)
 	}

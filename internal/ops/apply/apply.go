@@ -54,6 +54,7 @@ type Change struct {
 	faults   *doctor.Seen
 	to       artifact.Versions // those of the cluster file
 	before   release.Since     // the minor version before which the upgrade stops, or 0
+	packaged []model.HostID    // the hosts whose packages are updated after the last step
 	watchDNS bool              // a host has a resolv.conf that may crash CoreDNS
 }
 
@@ -89,6 +90,9 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 	c.Unverified = podnetwork.Pending(first, podnetwork.Nodes(first))
 	if len(c.Unverified) > 0 && len(c.plan.Blocked) == 0 {
 		c.plan.Notes = append(c.plan.Notes, "the pod network is not verified yet on "+model.Join(c.Unverified, ", "))
+	}
+	if len(c.plan.Blocked) == 0 {
+		c.planPackages(ctx)
 	}
 	return c, nil
 }
@@ -200,6 +204,11 @@ func (c *Change) applyTargets(ctx context.Context) error {
 		return nil
 	}
 	err := c.op.Engine.ApplyTargets(ctx, c.Targets, func(ob *observe.Observation, p *plan.Plan) { c.checkTarget(ctx, ob, p) })
+	if err == nil || errors.As(err, new(engine.DeferredError)) {
+		if err := c.updatePackages(ctx); err != nil {
+			return err
+		}
+	}
 	if err == nil && c.watchDNS {
 		err = c.op.Engine.DNSLasts(ctx, c.plan)
 	}
