@@ -115,7 +115,7 @@ func (e *Engine) sweep(ctx context.Context, ob *observe.Observation, id model.Ho
 			return err
 		}
 	}
-	swept, err := nodes.Sweep(ctx, h, goal.LayoutOf(file), file.Metadata.Name, file.OriginOf(string(id), ours))
+	swept, err := nodes.Sweep(ctx, h, goal.LayoutOf(file), file.Metadata.Name, file.Spec.Network.PodCIDR, file.OriginOf(string(id), ours))
 	if swept.Kept != "" {
 		e.tell(kept(id, nodes.SweptFiles, swept.Kept))
 	}

@@ -5,9 +5,11 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
@@ -15,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/reconcile/step/timer"
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 //go:embed clean.sh
@@ -70,15 +73,16 @@ const SweptFiles = "keys, etcd data and configuration"
 
 // Sweep removes everything that quorate installed on a host for a cluster or, on an adopted host, the cluster's state. It can be repeated
 // after any interruption, and refuses a host of another cluster. The result is valid even if there is an error.
-func Sweep(ctx context.Context, h host.Host, at layout.Layout, cluster string, of model.Origin) (Swept, error) {
-	return clean(ctx, h, at, cluster, of, "clean")
+func Sweep(ctx context.Context, h host.Host, at layout.Layout, cluster, podCIDR string, of model.Origin) (Swept, error) {
+	return clean(ctx, h, at, cluster, podCIDR, of, "clean")
 }
 
 // clean runs the cleanup script. mustGo lists what to destroy rather than back up: the digests of the cluster's key files, and the word
 // "data".
-func clean(ctx context.Context, h host.Host, at layout.Layout, cluster string, of model.Origin, mode string, mustGo ...string) (Swept,
-	error) {
-	output, err := host.Output(ctx, h, host.Script{What: mode, Text: cleanScript(at, of), Args: append([]string{cluster, mode}, mustGo...),
+func clean(ctx context.Context, h host.Host, at layout.Layout, cluster, podCIDR string, of model.Origin, mode string,
+	mustGo ...string) (Swept, error) {
+	text := "POD_CIDRS='" + strings.Join(lists.Map(spec.Ranges(podCIDR), netip.Prefix.String), " ") + "'\n" + cleanScript(at, of)
+	output, err := host.Output(ctx, h, host.Script{What: mode, Text: text, Args: append([]string{cluster, mode}, mustGo...),
 		Unit: cleanUnit, Data: []string{at.Etcd.Data}})
 	var out Swept
 	for _, l := range strings.Split(output, "\n") {
@@ -111,7 +115,8 @@ func (s Clean) Do(ctx context.Context, e remote.Env) error {
 }
 
 func cleanHost(ctx context.Context, e remote.Env, mode string, mustGo ...string) error {
-	swept, err := clean(ctx, e.Host, e.Goal.Layout, e.Goal.Want.Name, e.Have.Hosts[e.ID()].Origin, mode, mustGo...)
+	swept, err := clean(ctx, e.Host, e.Goal.Layout, e.Goal.Want.Name, e.Goal.File.Spec.Network.PodCIDR,
+		e.Have.Hosts[e.ID()].Origin, mode, mustGo...)
 	switch {
 	case swept.Kept == "":
 	case len(mustGo) > 0:

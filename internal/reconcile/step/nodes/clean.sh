@@ -1,5 +1,6 @@
 # Removes what quorate installed on a host for one cluster. On an adopted host, $found is set; see cleanfound.sh.
 #
+# $POD_CIDRS: the cluster's pod CIDRs.
 # $1: the cluster's name.
 # $2: "clean", or "stop" to stop only the services and pods, except for etcd and containerd.
 # The rest: what to destroy. SHA-256 digests name the cluster's key files, whose copies are destroyed along with the host's private keys.
@@ -241,9 +242,10 @@ done
 for f in 'ip kube-proxy' 'ip6 kube-proxy' 'inet quorate_apiserver' 'inet quorate_etcd' \
 	'ip quorate_failover' 'ip6 quorate_failover' 'ip quorate_redirect' 'ip6 quorate_redirect'; do nft delete table $f 2>/dev/null; done
 @FENCE@
-plugin_links
+plugin_links ${POD_CIDRS:-}
 chains iptables
 chains ip6tables
+plugin_sets
 if [ -z "$found" ]; then
 	:
 @LEFTOVERS@

@@ -28,7 +28,7 @@ func TestSweep(t *testing.T) {
 		}
 		return out, &host.ExitError{Host: "cp1", Args: c.Args, Code: 1, Stderr: "etcd.service does not stop"}
 	}, "sh")
-	swept, err := Sweep(t.Context(), h, layout.Systemd(), "prod", model.OwnUnits)
+	swept, err := Sweep(t.Context(), h, layout.Systemd(), "prod", "10.244.0.0/16", model.OwnUnits)
 	if err == nil || !strings.Contains(err.Error(), "etcd.service does not stop") {
 		t.Errorf("got %v", err)
 	}

@@ -33,3 +33,35 @@ back_up() { mkdir -p kept; mv "$1" kept; }
 		t.Errorf("%v:\n%s", err, out)
 	}
 }
+
+// Calico's routes to pods, its rules in built-in chains and its IP sets are removed. Those of others stay, and what may be its is listed.
+func TestCleanCalico(t *testing.T) {
+	dir := t.TempDir()
+	testenv.CreateFile(t, filepath.Join(dir, "net.d/10-net.conflist"), `{"type": "calico"}`, 0o600)
+	testenv.CreateFile(t, filepath.Join(dir, "rules"), `-A FORWARD -m comment --comment "cali:x" -m comment --comment "Two words." -j ACCEPT
+-A FORWARD -m comment --comment mine -j DROP
+`, 0o600)
+	testenv.CreateFile(t, filepath.Join(dir, "iptables"), `#!/bin/sh
+[ "$4" = filter ] || exit 1
+[ "$5" != -S ] || exec cat rules
+echo "$*"`, 0o700)
+	cmd := exec.Command("sh", "-uc", `AT_CNI_CONF=net.d
+exec 3>&1
+ip() { [ "$3" = show ] && [ "$1 $5" != "-4 bird" ] || echo "ip $*"; }
+nft() { :; }
+sleep() { :; }
+ipset() { [ "$1" != list ] || echo cali40pools cali60busy mine; echo "ipset $*" >&3; [ "$2" != cali60busy ]; }
+`+cleanPluginText+"plugin_links 192.168.0.0/16; chains ./iptables; plugin_sets")
+	cmd.Dir = dir
+	out, err := cmd.CombinedOutput()
+	for text, want := range map[string]bool{
+		"ip -4 route flush root 192.168.0.0/16 proto bird": true, "route flush proto": false,
+		"ip -4 route show proto bird lists": true, "proto 80 lists": false, "mine": false,
+		"-D FORWARD -m comment --comment cali:x -m comment --comment Two words. -j ACCEPT": true,
+		"ipset destroy cali40pools": true, "left the IP sets cali60busy (": true,
+	} {
+		if err != nil || strings.Contains(string(out), text) != want {
+			t.Errorf("%q: want %t; %v:\n%s", text, want, err, out)
+		}
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
@@ -111,7 +112,8 @@ func TestKeysAreReadElsewhereFirst(t *testing.T) {
 		for _, id := range []model.HostID{"cp1", "cp2"} {
 			have.Put(id, model.Host{Roles: model.ControlPlane, Reached: model.Is(true), Keys: model.Is(model.SharedKeys)})
 		}
-		e := remote.Env{Host: cp1, Goal: &goal.Goal{Layout: at, Want: model.New("prod")}, Have: have, Shared: &ours, Say: func(string, ...any) {},
+		e := remote.Env{Host: cp1, Goal: &goal.Goal{File: &spec.Cluster{}, Layout: at, Want: model.New("prod")}, Have: have, Shared: &ours,
+			Say:  func(string, ...any) {},
 			Keep: func(string, string) {}, On: func(id model.HostID) host.Host {
 				return map[model.HostID]host.Host{"cp1": cp1, "cp2": cp2}[id]
 			}}

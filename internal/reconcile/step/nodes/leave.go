@@ -103,7 +103,7 @@ func (s Clean) About() plan.About {
 	}
 	why += layout.Quorate().Kept
 	if s.origin.Found() {
-		why += "; its runtime, packages and pod network are left in place and listed"
+		why += "; its runtime and packages are left in place and listed"
 	}
 	return plan.About{Kind: "clean", Host: s.ID, Title: "clean up", Why: why, Irreversible: true}
 }
