@@ -32,7 +32,7 @@ func (of Cluster) Run(ctx context.Context, measure bool) Report {
 	network := g.File.Spec.Network
 	daemons, _ := addon.Daemons(g.Artifacts.Manifest) // planning reports a manifest that cannot be read
 	return Run(ctx, of.targets(), Options{Layout: g.Layout, Measure: measure, Pods: network.PodCIDR,
-		Plugin:  Plugin{CNI: network.CNI, ProxyMode: network.ProxyMode, Daemons: daemons},
+		Plugin:  Plugin{CNI: network.CNI, ProxyMode: network.ProxyMode, Daemons: daemons}.asObserved(of.Seen),
 		Metrics: g.File.Spec.Addons.MetricsServer, Resolv: func(id model.HostID) string { return of.Seen.Facts[id].ResolvConf }})
 }
 

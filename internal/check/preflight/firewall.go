@@ -50,7 +50,7 @@ func openings(t Target, all []Target, o Options) (out []opening) {
 		add(t.Roles.Node() && (control || o.Metrics && p.Roles.Node()), p.Address, at.Kubelet.Port)
 		add(t.PeerPort != "" && p.PeerPort != "", p.Address, t.PeerPort)
 		allow(t.VRRP && p.VRRP, p.Address, "", "vrrp")
-		for _, traffic := range pluginTraffic[o.Plugin.name()] {
+		for _, traffic := range o.Plugin.traffic() {
 			allow(t.Roles.Node() && p.Roles.Node(), p.Address, traffic.port, traffic.protocol)
 		}
 	}
@@ -61,7 +61,7 @@ func openings(t Target, all []Target, o Options) (out []opening) {
 // never changes a firewall.
 func firewalls(t Target, h Host, all []Target, o Options) (out finding.List) {
 	advice := "unless other rules already allow this traffic, run on the host as root: "
-	if t.Roles.Node() && o.Plugin.external() && o.Plugin.name() == "" {
+	if t.Roles.Node() && o.Plugin.external() && len(o.Plugin.traffic()) == 0 {
 		advice = "allow your network plugin's traffic between the nodes, as its documentation describes; also, " + advice
 	}
 	note := func(seen string, commands []string) {

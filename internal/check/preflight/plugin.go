@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,8 @@ import (
 
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/util/finding"
 )
 
@@ -17,12 +20,14 @@ import (
 type Plugin struct {
 	CNI, ProxyMode string             // as in the cluster file
 	Daemons        []appsv1.DaemonSet // the DaemonSets in the manifest that quorate applies
+	running        string             // the plugin that the nodes are configured for, if it is a known one
+	observed       []opening          // the traffic that it needs, judging by the nodes
 }
 
-// name returns the plugin's name if quorate installs it, or "".
+// name returns the plugin's name if quorate installs or recognizes it, or "".
 func (p Plugin) name() string {
 	name, _ := release.Plugin(p.CNI)
-	return name
+	return cmp.Or(name, p.running)
 }
 
 // external reports whether pods get their network from a plugin.
@@ -32,6 +37,57 @@ func (p Plugin) external() bool { return p.CNI != "" && p.CNI != spec.CNIBridge 
 var pluginTraffic = map[string][]opening{
 	release.Flannel: {{port: "8472", protocol: "udp"}},
 	release.Calico:  {{port: "179", protocol: "tcp"}, {protocol: "4"}}, // BGP and IP-in-IP
+}
+
+// tunnelTraffic is what the plugins' tunnel interfaces receive, with the default ports.
+var tunnelTraffic = []struct {
+	interfaces []string
+	opening
+}{
+	{[]string{"tunl0", "flannel.ipip"}, opening{protocol: "4"}},
+	{[]string{"vxlan.calico", "vxlan-v6.calico"}, opening{port: "4789", protocol: "udp"}},
+	{[]string{"flannel.1", "flannel-v6.1"}, opening{port: "8472", protocol: "udp"}},
+	{[]string{"wireguard.cali", "flannel-wg"}, opening{port: "51820", protocol: "udp"}},
+	{[]string{"wg-v6.cali", "flannel-wg-v6"}, opening{port: "51821", protocol: "udp"}},
+}
+
+// calicoPorts are the TCP ports of BGP and Typha.
+var calicoPorts = []string{"179", "5473"}
+
+// asObserved adds what the nodes show of the plugin, whoever installed it: its tunnels that have an address, and its listening ports.
+func (p Plugin) asObserved(ob *observe.Observation) Plugin {
+	if p.running = ob.CNI().Plugin(); p.running == "" {
+		return p
+	}
+	interfaces, ports := map[string]bool{}, map[string]bool{}
+	for _, f := range ob.Facts {
+		if !f.Up(model.Kubelet) {
+			continue
+		}
+		for _, name := range f.Interfaces {
+			interfaces[name] = true
+		}
+		for _, l := range f.Listeners {
+			ports[l.Port] = true
+		}
+	}
+	for _, port := range calicoPorts {
+		if p.running == release.Calico && ports[port] {
+			p.observed = append(p.observed, opening{port: port, protocol: "tcp"})
+		}
+	}
+	for _, t := range tunnelTraffic {
+		if slices.ContainsFunc(t.interfaces, func(name string) bool { return interfaces[name] }) {
+			p.observed = append(p.observed, t.opening)
+		}
+	}
+	return p
+}
+
+// traffic returns what the nodes send to each other for the plugin, as far as that is known.
+func (p Plugin) traffic() []opening {
+	installed, _ := release.Plugin(p.CNI)
+	return slices.Concat(pluginTraffic[installed], p.observed)
 }
 
 // plugin reports what keeps a network plugin from working on a node.

@@ -8,6 +8,9 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/render/addon"
 )
 
@@ -52,7 +55,7 @@ func TestPluginFindings(t *testing.T) {
 		r := Run(t.Context(), []Target{
 			{ID: "cp1", Host: machine("cp1", sound(1)), Address: "10.0.0.1", Roles: all, New: !c.running},
 			{ID: "w1", Host: machine("w1", answer), Address: "10.0.0.2", Roles: model.Worker, New: true, Ports: []string{"8081", "10250"}},
-		}, Options{Layout: layout.Systemd(), Pods: "10.244.0.0/16", Plugin: Plugin{c.cni, c.mode, daemons}})
+		}, Options{Layout: layout.Systemd(), Pods: "10.244.0.0/16", Plugin: Plugin{CNI: c.cni, ProxyMode: c.mode, Daemons: daemons}})
 		got := ""
 		for _, f := range r.Findings {
 			got += fmt.Sprintln(f.Level, f.Check, f.Problem, f.Fix)
@@ -64,6 +67,27 @@ func TestPluginFindings(t *testing.T) {
 			if !strings.Contains(got, want) {
 				t.Errorf("%s %v: no %q in\n%s", c.cni, c.facts, want, got)
 			}
+		}
+	}
+}
+
+func TestFirewallFollowsTheRunningPlugin(t *testing.T) {
+	for _, c := range []struct {
+		cni, tunnel, port string
+		joined            bool
+		want              string
+	}{
+		{"calico", "tunl0", "179", true, "calico [{ 179 tcp} {  4}]"},
+		{"calico", "vxlan.calico", "5473", true, "calico [{ 5473 tcp} { 4789 udp}]"},
+		{"flannel", "flannel.1", "179", true, "flannel [{ 8472 udp}]"},
+		{"calico", "tunl0", "179", false, " []"},
+		{"other", "tunl0", "179", true, " []"},
+	} {
+		p := Plugin{CNI: "none"}.asObserved(&observe.Observation{Facts: map[model.HostID]inspect.Facts{"w1": {
+			CNI: inspect.ParseCNI(`"type": "` + c.cni + `"`), Interfaces: map[string]string{"10.244.0.1": c.tunnel},
+			Listeners: []inspect.Listener{{Port: c.port}}, Services: map[model.Component]service.State{model.Kubelet: {Up: c.joined}}}}})
+		if got := fmt.Sprint(p.name(), " ", p.traffic()); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
 		}
 	}
 }

@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Report describes an adopted cluster, as text or JSON. It contains no secrets.
@@ -29,6 +32,7 @@ type Report struct {
 	Differences  []Difference  `json:"differences"`
 	Workloads    []string      `json:"workloads"` // those of kube-system and of the pod network
 	CNI          []string      `json:"cni"`
+	Plugin       string        `json:"networkPlugin,omitempty"` // if it is one that quorate knows
 	Webhooks     []string      `json:"webhooks"`
 	APIServices  []string      `json:"apiServices"`
 	References   []Reference   `json:"references"`
@@ -119,6 +123,7 @@ func (m *maker) report() Report {
 		for _, at := range x.Seen.References {
 			r.References = append(r.References, Reference{x.Name, at})
 		}
+		r.Plugin = cmp.Or(r.Plugin, networkPlugin(x.Seen.CNI))
 		for _, at := range slices.Sorted(maps.Keys(x.Seen.CNI)) {
 			r.CNI = append(r.CNI, x.Name+": "+at)
 		}
@@ -189,4 +194,12 @@ func (m *maker) running() (out []Version) {
 		return cmp.Or(cmp.Compare(a.Component, b.Component), cmp.Compare(a.Version, b.Version))
 	})
 	return out
+}
+
+// networkPlugin names the plugin of the CNI configuration that a runtime would choose among files, or returns "".
+func networkPlugin(files map[string]string) string {
+	first, _ := lists.Find(slices.Sorted(maps.Keys(files)), func(at string) bool {
+		return slices.Contains([]string{".conf", ".conflist", ".json"}, path.Ext(at))
+	})
+	return inspect.ParseCNI(files[first]).Plugin()
 }

@@ -47,6 +47,9 @@ func (r Report) Text() string {
 
 func (r Report) overview(b *strings.Builder, hosts []HostReport) {
 	fmt.Fprintf(b, "Cluster %s: Kubernetes %s, set up by %s\n", r.Cluster, r.Kubernetes, cmp.Or(r.Tool, r.From))
+	if r.Plugin != "" {
+		fmt.Fprintf(b, "  network plugin: %s\n", r.Plugin)
+	}
 	fmt.Fprintf(b, "  etcd: %s\n  endpoint: %s\n  API access: %s\n  pod DNS: %s\n\n", r.Etcd, cmp.Or(r.Endpoint, "none"),
 		r.LoadBalancer, r.PodDNS)
 	var table plain.Table

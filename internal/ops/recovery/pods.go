@@ -64,7 +64,7 @@ func (s Survey) comparePods(ctx context.Context, old contents, from *Source) {
 		from.notes = slices.Concat(from.notes, []string{"These running pods are not in the snapshot, so their kubelets will stop them:"},
 			lists.Set(stopped))
 	}
-	if len(newer) > 0 && mayAllocateInEtcd(s.ob.Goal.File.Spec.Network.CNI) {
+	if len(newer) > 0 && mayAllocateInEtcd(s.ob.Goal.File.Spec.Network.CNI) && s.ob.CNI().Plugin() != release.Flannel {
 		from.afterwards = "The sandboxes of these pods are newer than the restored data. A network plugin that stores its IP address " +
 			"allocations in the cluster, such as Calico, then has no record of their addresses, and may give them to other pods. With such " +
 			"a plugin, delete these pods after the restore, and create again those that have no controller:\n" +

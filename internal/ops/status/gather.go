@@ -177,7 +177,10 @@ func (s *Status) api(ob *observe.Observation) {
 
 func (s *Status) node(ob *observe.Observation, id model.HostID) Node {
 	n, known := ob.API.Nodes[id]
-	out := Node{Name: id, Known: known, Asked: ob.API.Err == nil, Ready: n.Ready, Version: n.Version, PodCIDR: n.PodCIDR}
+	out := Node{Name: id, Known: known, Asked: ob.API.Err == nil, Ready: n.Ready, Version: n.Version, PodCIDR: n.PodCIDR, pods: n.PodCIDR}
+	if known && ob.CNI().CalicoIPAM() {
+		out.pods = "Calico IPAM"
+	}
 	switch {
 	case ob.API.Err != nil:
 		out.Why = ob.API.Err.Error()

@@ -116,6 +116,8 @@ type Node struct {
 	Version string       `json:"version,omitempty"`
 	PodCIDR string       `json:"podCIDR,omitempty"`
 	Why     string       `json:"why,omitempty"`
+
+	pods string // where its pods get their addresses
 }
 
 // Certificate is one certificate on one host.

@@ -221,3 +221,16 @@ func TestEtcd(t *testing.T) {
 		}
 	}
 }
+
+func TestPodCIDRIsNotShownIfCalicoIgnoresIt(t *testing.T) {
+	o := observation(t)
+	cidr := o.API.Nodes["cp1"].PodCIDR
+	for ipam, want := range map[string]string{"calico-ipam": "Calico IPAM", "host-local": cidr} {
+		f := o.Facts["w1"]
+		f.CNI = inspect.CNI{"calico", ipam}
+		o.Facts["w1"] = f
+		if n := new(Status).node(o, "cp1"); n.pods != want || n.PodCIDR != cidr {
+			t.Errorf("%s: got %+v", ipam, n)
+		}
+	}
+}

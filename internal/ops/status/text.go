@@ -43,9 +43,9 @@ func (s Status) Text() string {
 	}))
 	table(&b, "Nodes", "NAME\tREADY\tVERSION\tPODS", lists.Map(s.Nodes, func(n Node) []string {
 		if n.Ready && n.Why != "" {
-			return []string{string(n.Name), "yes, " + n.Why, n.Version, n.PodCIDR}
+			return []string{string(n.Name), "yes, " + n.Why, n.Version, n.pods}
 		}
-		return []string{string(n.Name), yesNoUnknown(n.Asked, n.Ready, n.Why), dash(n.Version), dash(n.PodCIDR)}
+		return []string{string(n.Name), yesNoUnknown(n.Asked, n.Ready, n.Why), dash(n.Version), dash(n.pods)}
 	}))
 	table(&b, "Versions that differ from the file", "COMPONENT\tRUNS\tFILE", s.differing())
 	table(&b, "Certificates", "HOST\tFIRST TO EXPIRE\tLEFT\tPROBLEMS", nearest(s.watched()))

@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/render/component"
@@ -61,4 +62,14 @@ func otherNetwork(applied []byte, now spec.Network) string {
 			was.CNI)
 	}
 	return ""
+}
+
+// CNI returns the CNI configuration of the first node that has one. A host without a running kubelet may have that of another cluster.
+func (o *Observation) CNI() inspect.CNI {
+	for _, id := range o.IDs() {
+		if f := o.Facts[id]; f.Up(model.Kubelet) && len(f.CNI) > 0 {
+			return f.CNI
+		}
+	}
+	return nil
 }

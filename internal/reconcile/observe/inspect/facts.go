@@ -119,6 +119,7 @@ type Facts struct {
 	Clients          map[string][]string // the client addresses of incoming connections, by port
 	Agent            Agent
 	Move             Move
+	CNI              CNI // empty with the built-in pod network
 	Conflist         string
 	Routes           string
 	Files            map[string][]byte // certificates and keys
@@ -173,7 +174,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	f.Modes, f.KubeletRoot = modes(frames["modes"]), kubeletRoot(frames["addressed"], at)
 	f.Links, f.Brought = service.Pairs(frames["links"], " "), Lines(frames["brought"])
 	f.readBinaries(frames)
-	f.Sysctls = service.Pairs(frames["sysctls"], "=")
+	f.Sysctls, f.CNI = service.Pairs(frames["sysctls"], "="), ParseCNI(frames["cni"])
 	if err := service.QueryFailure(frames); err != nil {
 		return f, err
 	}

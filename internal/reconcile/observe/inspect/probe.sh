@@ -235,6 +235,10 @@ if [ -f $AT_HISTORY_UNIT ]; then
 	frame "recorder-state"; systemctl show -p ActiveState,UnitFileState "${AT_HISTORY_UNIT##*/}" 2>/dev/null | cut -d= -f2-
 	frame "recorder-report"; show $AT_HISTORY_REPORT
 fi
+# The runtime uses the first CNI configuration. Print only its types, because it may contain credentials.
+frame "cni"; [ -f $AT_CONFLIST ] || for f in "$AT_CNI_CONF"/*; do
+	case $f in *.conf | *.conflist | *.json) grep -so -D skip '"type" *: *"[^"]*"' "$f"; break ;; esac
+done
 frame "conflist"; show $AT_CONFLIST
 frame "routes"; [ ! -f $AT_ROUTES ] || cat $AT_ROUTES
 # The files that hold a private key to its end.
