@@ -75,12 +75,17 @@ func (s *Seen) dnsLoop(found say) {
 	}
 }
 
-func (s *Seen) failingPods(found say) {
-	for _, p := range s.pods {
-		if _, word := failing(p); word != "" && !strings.Contains(s.podLogs[p.Name], loopSign) {
-			found(model.HostID(p.Spec.NodeName), "look for the cause with `kubectl -n kube-system describe pod "+p.Name+"`",
-				"the pod %s is in state %s", p.Name,
-				strings.TrimSuffix(word+": "+fatalLine(s.podLogs[p.Name]), ": "))
+func isOrdinary(p corev1.Pod) bool { return !kubeapi.IsKubeProxy(p) && !kubeapi.IsNetworkPlugin(p) }
+
+// failingPods returns the check for one kind of pod.
+func failingPods(is func(corev1.Pod) bool) func(*Seen, say) {
+	return func(s *Seen, found say) {
+		for _, p := range s.pods {
+			if _, word := failing(p); word != "" && is(p) && !strings.Contains(s.podLogs[p.Name], loopSign) {
+				found(model.HostID(p.Spec.NodeName), "look for the cause with `kubectl -n "+p.Namespace+" describe pod "+p.Name+"`",
+					"the pod %s is in state %s", p.Name,
+					strings.TrimSuffix(word+": "+fatalLine(s.podLogs[p.Name]), ": "))
+			}
 		}
 	}
 }

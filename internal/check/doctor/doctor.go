@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/check/podnetwork"
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/lists"
@@ -44,6 +45,9 @@ const runApply = "run `quorate apply`"
 // say records a finding of a check. Its fix has each command in backquotes, in order, and alternatives after "; or ".
 type say func(on model.HostID, fix, format string, args ...any)
 
+// podCauses are the checks whose findings can make any pod fail.
+const podCauses = "cgroup-driver node-files clock disk certificates runtime settings slow-disk service address"
+
 // checks are in dependency order. A finding becomes a symptom of an earlier one on the same host whose check is listed in after.
 var checks = []struct {
 	name  string
@@ -77,7 +81,9 @@ var checks = []struct {
 	{"drop-in", (*Seen).dropIns, ""},
 	{"registration", (*Seen).unregisteredNodes, "node-files clock certificates runtime token kubelet-certificate service"},
 	{"address", (*Seen).addresses, "moved"},
-	{"network-plugin", (*Seen).plugins, "runtime"},
+	{"kube-proxy", failingPods(kubeapi.IsKubeProxy), podCauses},
+	{"network-plugin", failingPods(kubeapi.IsNetworkPlugin), podCauses + " kube-proxy"},
+	{"network-plugin", (*Seen).plugins, "runtime kube-proxy network-plugin"},
 	{"dns-loop", (*Seen).dnsLoop, ""},
 	{"webhook", (*Seen).deadWebhooks, ""},
 	{"admission", (*Seen).brokenAdmission, "webhook"},
@@ -90,9 +96,10 @@ var checks = []struct {
 	{"timer", risks("timer"), "node-files clock disk"},
 	{"backup", risks("backup"), "node-files disk timer"},
 	{"history", risks("history"), "node-files disk"},
-	{podnetwork.Check, (*Seen).podNetwork, "node-files clock disk certificates runtime settings service address dns-loop pod-network"},
-	{"pod", (*Seen).failingPods, "cgroup-driver node-files clock disk certificates runtime settings slow-disk service address network-plugin"},
-	{"kube-proxy", (*Seen).kubeProxies, "node-files clock disk certificates runtime settings service pod"},
+	{podnetwork.Check, (*Seen).podNetwork, "node-files clock disk certificates runtime settings service address dns-loop pod-network " +
+		"kube-proxy network-plugin"},
+	{"pod", failingPods(isOrdinary), podCauses + " kube-proxy network-plugin"},
+	{"kube-proxy", (*Seen).kubeProxies, "node-files clock disk certificates runtime settings service pod kube-proxy"},
 	{"api-service", (*Seen).aggregatedAPIs, ""},
 	{"controller", (*Seen).controllers, ""},
 	{"pod-creation", (*Seen).rejectedPods, ""},

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
@@ -70,6 +72,28 @@ func TestCausesAndWhatFollows(t *testing.T) {
 		}
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
+
+func TestMissingCNIConfigurationIsASymptom(t *testing.T) {
+	crashing := corev1.Pod{Spec: corev1.PodSpec{NodeName: "a", HostNetwork: true}, Status: corev1.PodStatus{Phase: corev1.PodRunning,
+		ContainerStatuses: []corev1.ContainerStatus{{State: corev1.ContainerState{
+			Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}}}}}}
+	proxy, plugin := crashing, crashing
+	proxy.Namespace, proxy.Name, proxy.Labels = "kube-system", "proxy", map[string]string{"k8s-app": "kube-proxy"}
+	plugin.Namespace, plugin.Name = "net", "plugin"
+	plugin.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{
+		HostPath: &corev1.HostPathVolumeSource{Path: "/etc/cni/net.d"}}}}
+	for want, pods := range map[string][]corev1.Pod{"-n kube-system describe pod proxy": {plugin, proxy},
+		"-n net describe pod plugin": {plugin}} {
+		s := Seen{pods: pods, Observation: &observe.Observation{
+			API:   observe.APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"a": {Address: "192.0.2.1", Why: kubeapi.NoPlugin}}},
+			Facts: map[model.HostID]inspect.Facts{"a": {}},
+			Goal:  &goal.Goal{File: &spec.Cluster{}, Layout: layout.Systemd(), Hosts: map[model.HostID]*goal.Host{"a": {}}}}}
+		s.Goal.Hosts["a"].Inputs.Layout = layout.Systemd()
+		if got := s.Judge(nil, nil).Causes; len(got) != 1 || !strings.Contains(got[0].Fix, want) || len(got[0].Symptoms) != len(pods) {
+			t.Errorf("want %s, got %+v", want, got)
 		}
 	}
 }

@@ -157,11 +157,11 @@ func (s *Seen) rank(id model.HostID, v model.Component) int {
 	return 2*len(order) + int(v)
 }
 
-// failing returns the container of a kube-system pod that has failed or cannot start, and the kubelet's reason.
+// failing returns the container of a kube-system or network plugin pod that has failed or cannot start, and the kubelet's reason.
 func failing(p corev1.Pod) (container, word string) {
 	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
 		switch is := c.State; {
-		case p.Namespace != "kube-system" || p.DeletionTimestamp != nil || podnetwork.IsTestPod(p):
+		case p.Namespace != "kube-system" && !kubeapi.IsNetworkPlugin(p) || p.DeletionTimestamp != nil || podnetwork.IsTestPod(p):
 		case is.Waiting != nil && is.Waiting.Reason != "ContainerCreating" && is.Waiting.Reason != "PodInitializing":
 			return c.Name, is.Waiting.Reason
 		case is.Terminated != nil && is.Terminated.ExitCode != 0:
@@ -181,7 +181,7 @@ func (s *Seen) readPods(ctx context.Context, api *kubeapi.Client) (err error) {
 	for _, p := range s.pods {
 		if container, _ := failing(p); container != "" && len(s.podLogs) < mostLogs {
 			soon, cancel := context.WithTimeout(ctx, 2*time.Second)
-			text, err := api.Raw(soon, "/api/v1/namespaces/kube-system/pods/"+p.Name+"/log", map[string]string{"container": container,
+			text, err := api.Raw(soon, "/api/v1/namespaces/"+p.Namespace+"/pods/"+p.Name+"/log", map[string]string{"container": container,
 				"tailLines": "30"})
 			cancel()
 			if s.podLogs[p.Name] = ""; err == nil { // otherwise the pod is reported without its log

@@ -36,7 +36,8 @@ func (j judge) node(n *node) Result {
 	}
 	j.addresses(n, &r)
 	if e, found := lists.Find(j.sandboxErrors, func(e corev1.Event) bool { return e.Source.Host == string(n.id) }); found {
-		r.add(finding.Error, fixStart, "the pod %s/%s cannot start: %s", e.InvolvedObject.Namespace, e.InvolvedObject.Name, e.Message)
+		r.add(finding.Error, j.startFix(n.id, e.Message), "the pod %s/%s cannot start: %s",
+			e.InvolvedObject.Namespace, e.InvolvedObject.Name, e.Message)
 	}
 	j.kernel(n, &r)
 	j.nameServers(n, &r)

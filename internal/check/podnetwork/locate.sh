@@ -6,10 +6,12 @@ shift
 frame "missing"
 for tool in bash curl ip nsenter; do command -v $tool >/dev/null || { echo $tool; frame_end; exit 0; }; done
 
+# oldest_first: turns paths of cgroup files into PIDs, ordered by start time. A pod's oldest process is the least likely to exit.
+oldest_first() { sed 's/cgroup$/stat/' | xargs -r cat | sed 's/ (.*)//' | sort -n -k 21,21 | cut -d ' ' -f 1; }
+
 find_pod() {
 	for cgroup; do
-		for file in $(grep -ls "$cgroup" /proc/[0-9]*/cgroup); do
-			pid=${file#/proc/} pid=${pid%/*}
+		for pid in $(grep -ls "$cgroup" /proc/[0-9]*/cgroup | oldest_first); do
 			[ ! "/proc/$pid/ns/net" -ef /proc/self/ns/net ] || continue
 			# A container that is being created still has the host's root, and with it the host's resolv.conf.
 			[ ! "/proc/$pid/root" -ef / ] || continue

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/netip"
-	"path"
 	"slices"
-	"strings"
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
@@ -16,7 +14,6 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
-	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -131,11 +128,7 @@ func (o *objects) dnsPods() []corev1.Pod {
 
 // hasPluginPods reports whether pods set up the pod network, so that it extends to new nodes automatically.
 func (o *objects) hasPluginPods() bool {
-	return slices.ContainsFunc(o.pods, func(p corev1.Pod) bool {
-		return p.Spec.HostNetwork && slices.ContainsFunc(p.Spec.Volumes, func(v corev1.Volume) bool {
-			return v.HostPath != nil && strings.HasPrefix(v.HostPath.Path, path.Dir(layout.Kubeadm().CNI.Conf))
-		})
-	})
+	return slices.ContainsFunc(o.pods, kubeapi.IsNetworkPlugin)
 }
 
 // running returns a node's running pods that have an address on the pod network.

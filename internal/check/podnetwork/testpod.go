@@ -88,7 +88,8 @@ func (c Cluster) removeTestObjects(ctx context.Context) error {
 
 // explain returns the state of a pod that has not started, and its latest event, such as the network plugin's error.
 func (c Cluster) explain(ctx context.Context, p corev1.Pod) string {
-	found, _ := kubeapi.UnreadyPods(ctx, c.API.Raw, podsPath, map[string]string{"fieldSelector": "metadata.name=" + p.Name}, time.Time{}, 1)
+	found, _ := kubeapi.UnreadyPods(ctx, c.API.Raw, "/api/v1/namespaces/"+p.Namespace+"/pods",
+		map[string]string{"fieldSelector": "metadata.name=" + p.Name}, time.Time{}, 1)
 	if len(found) == 0 { // the kubelet has rejected it, or the API did not respond
 		return cmp.Or(p.Status.Message, "no reason is known")
 	}

@@ -102,9 +102,13 @@ func (v verification) round(ctx context.Context, ids []model.HostID) (results []
 	if err != nil {
 		return nil, err
 	}
+	explain := func(p corev1.Pod) string { return v.explain(ctx, p) }
 	var nodes []*node
 	for _, id := range ids {
 		if object, r := v.admit(o, id); r != nil {
+			if kubeapi.StatusOf(object).Why == kubeapi.NoPlugin {
+				o.findCause(r, explain)
+			}
 			results = append(results, *r)
 		} else {
 			nodes = append(nodes, &node{id: id, object: object})
@@ -127,10 +131,11 @@ func (v verification) round(ctx context.Context, ids []model.HostID) (results []
 	for i, r := range checked[:wanted] {
 		r.starting = peerStarting && slices.Contains(r.Skipped, noPeer)
 		if n := nodes[i]; n.fresh && n.pod == nil && n.err == nil {
-			v.explainMissingPod(ctx, &r)
+			v.explainMissingPod(ctx, o, &r)
 		} else if why := v.refused[n.id]; why != "" {
 			r.Skipped = append(r.Skipped, "new pods, because the test pod was rejected: "+why)
 		}
+		o.findCause(&r, explain)
 		results = append(results, r)
 	}
 	return results, nil
@@ -200,13 +205,14 @@ func rejected(err error) bool {
 		apierrors.IsForbidden(err) && !strings.Contains(err.Error(), "service account")
 }
 
-func (v verification) explainMissingPod(ctx context.Context, r *Result) {
+func (v verification) explainMissingPod(ctx context.Context, o *objects, r *Result) {
 	p := v.pods[r.Node]
 	if p.Status.PodIP != "" && p.Status.Phase != corev1.PodFailed {
 		r.Unknown = append(r.Unknown, "DNS, Services and traffic between nodes: the test pod got an address, but none of its processes was found")
 		return
 	}
-	r.add(finding.Error, fixStart, "a new pod does not start: %s", v.explain(ctx, p))
+	why := v.explain(ctx, p)
+	r.add(finding.Error, o.startFix(r.Node, why), "a new pod does not start: %s", why)
 	r.starting = true
 	if p.Status.Phase == corev1.PodFailed { // the next round tries another
 		delete(v.pods, r.Node)

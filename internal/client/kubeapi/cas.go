@@ -74,6 +74,7 @@ type CAReader struct {
 	// Old means that it was created before its namespace had the current CA certificates, and Early that this is not the case yet.
 	Old, Early bool
 	Recent     bool // it was created after that
+	Plugin     bool // it belongs to the network plugin
 }
 
 // CAReaders returns the pods that mount the Kubernetes CA and have not finished.
@@ -111,7 +112,7 @@ func caReader(p *corev1.Pod, since map[string]time.Time) CAReader {
 		r.Owner = string(owner.UID)
 	}
 	changed, current := since[p.Namespace]
-	r.Ready = PodReady(p) && !r.Ending
+	r.Ready, r.Plugin = PodReady(p) && !r.Ending, IsNetworkPlugin(*p)
 	r.Recent = current && p.CreationTimestamp.After(changed)
 	r.Old = r.Node != "" && !r.Ending && !r.Recent
 	r.Early = r.Old && !current

@@ -3,6 +3,8 @@ package kubeapi
 import (
 	"context"
 	"encoding/json"
+	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +13,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+
+	"quorate.dev/quorate/internal/config/layout"
 )
 
 // DeletePodsOn deletes the pods of a node that is gone without waiting for its kubelet, as the pod garbage collector would later. A pod
@@ -49,6 +53,18 @@ func (c *Client) RestartNetworkPods(ctx context.Context, node string) error {
 		owner := metav1.GetControllerOf(&p)
 		return p.Spec.HostNetwork && p.Spec.PriorityClassName == "system-node-critical" && owner != nil && owner.Kind == "DaemonSet"
 	})
+}
+
+// IsNetworkPlugin reports whether a pod sets up its node's pod network: it is on the host network, and mounts the CNI configuration.
+func IsNetworkPlugin(p corev1.Pod) bool {
+	return p.Spec.HostNetwork && slices.ContainsFunc(p.Spec.Volumes, func(v corev1.Volume) bool {
+		return v.HostPath != nil && strings.HasPrefix(v.HostPath.Path, path.Dir(layout.Kubeadm().CNI.Conf))
+	})
+}
+
+// IsKubeProxy reports whether a pod is labelled as kube-proxy.
+func IsKubeProxy(p corev1.Pod) bool {
+	return p.Namespace == metav1.NamespaceSystem && p.Labels["k8s-app"] == "kube-proxy"
 }
 
 func (c *Client) restartPods(ctx context.Context, pods, label, node string, selected func(corev1.Pod) bool) error {
