@@ -127,7 +127,7 @@ func (v *artifactView) far(e artifact.Event, now time.Time) (out []string) {
 // name returns a part's display name, with its version.
 func (v *artifactView) name(e artifact.Event) string {
 	if set, is := strings.CutPrefix(e.Component, "images-"); is {
-		return "the images for " + set
+		return "the image archive for " + set
 	}
 	if e.Component == "bundle" {
 		return "the bundle"

@@ -37,8 +37,8 @@ etcd 3.6.8 is in the store (2 of 4, 9.0s)
 downloading the modules of kubernetes 1.36.3 (3 of 4, 7 so far, 2.0s)
 building kubernetes 1.36.3 (3 of 4, package 0 of 1340, 20.0s)
 building kubernetes 1.36.3 (3 of 4, package 109 of 1340, 3m10s)
-packing the images for systemd (4 of 4, image 1 of 2, 0.0s)
-waiting for the images for systemd: another quorate is building it (4 of 4, 0.0s)
+packing the image archive for systemd (4 of 4, image 1 of 2, 0.0s)
+waiting for the image archive for systemd: another quorate is building it (4 of 4, 0.0s)
 `
 		if out.String() != want {
 			t.Errorf("said:\n%swant:\n%s", out.String(), want)
