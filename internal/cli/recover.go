@@ -169,7 +169,8 @@ func (r *recoveryCmd) recover(cmd *cobra.Command, s *session, request recovery.R
 		return err
 	}
 	err = r.apply(cmd, s, c, fmt.Sprintf("etcd is back on %s: %s; revisions continue above that", prepared.Goal.At, survey.Before(source)))
-	if text := source.Afterwards(); text != "" && (err == nil || errors.As(err, new(apply.UnwritableError))) {
+	restored := err == nil || errors.As(err, new(apply.UnwritableError)) || errors.As(err, new(apply.UnverifiedError))
+	if text := source.Afterwards(); text != "" && restored {
 		fmt.Fprintln(cmd.ErrOrStderr(), text)
 	}
 	return err

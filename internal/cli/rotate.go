@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"errors"
+	"fmt"
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/model"
@@ -65,5 +67,10 @@ func (s *session) rotate(cmd *cobra.Command, f form, c *apply.Change, how rotati
 	if err := s.fetchForPlan(cmd, c.Plan()); err != nil {
 		return err
 	}
-	return s.probed(cmd, f, c.Seen, how.probe, func() error { return s.apply(cmd, f, c, how.command) })
+	err := s.probed(cmd, f, c.Seen, how.probe, func() error { return s.apply(cmd, f, c, how.command) })
+	if errors.As(err, new(apply.UnverifiedError)) {
+		return fmt.Errorf("the keys were changed as planned, but %w\nDo not repeat the rotation: fix the cause, and run `%s`, "+
+			"which repeats the check", err, command(cmd, "apply"))
+	}
+	return err
 }

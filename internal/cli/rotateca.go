@@ -51,7 +51,8 @@ run, and also works after they have expired.`,
 	cmd.Flags().BoolVar(&r.Now, "now", false, "run all remaining phases, even if kubeconfigs of the old CA are still in use")
 	cmd.Flags().BoolVar(&r.Rollback, "rollback", false, "return to the old CA, and drop the new one")
 	cmd.Flags().BoolVar(&r.RestartPods, "restart-pods", false, "evict the pods that may not trust the new CA certificate")
-	cmd.Flags().BoolVar(&r.SkipPods, "skip-pods", false, "switch even if pods that may not trust the new CA remain")
+	cmd.Flags().BoolVar(&r.SkipPods, "skip-pods", false,
+		"switch even if pods that may not trust the new CA remain (those of the network plugin are evicted)")
 	cmd.Flags().DurationVar(&patience, "pod-timeout", patience, "how long to wait for an eviction, or for the pod that replaces it")
 	cmd.Flags().BoolVar(&extend, "extend", false, "keep the keys, and only give the CAs a later expiry date")
 	cmd.MarkFlagsMutuallyExclusive("now", "rollback", "extend")

@@ -200,6 +200,7 @@ var scenarios = []scenario{
 	{"units-shared-port", inRelease, 300, hosts(4, 2), nil, testConvertUnitsSharedPort, handWritten},
 	{"vm-cloud", inRelease, 1330, hosts(1, 1, "--vm", "1", "--cloud"), nil, testCloud, nil},
 	{"vm-selinux", inRelease, 900, hosts(1, 1, "--vm", "1", "--selinux"), nil, testSELinux, hostChecks},
+	{"cni-credentials", inRelease, 200, hosts(1, 0), nil, testPluginCredentials, cniPlugins},
 	{"cni-plugin", inRelease, 80, hosts(1, 0), nil, testNetworkPlugin, cniPlugins},
 	{"vm-year", inRelease, 900, hosts(1, 0, "--vm", "1"), nil, testMachineYear, maintenance},
 	{"vm-drill", inRelease, 360, hosts(3, 0, "--vm", "1"), nil, testDrillMachine, drilling},

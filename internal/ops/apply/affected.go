@@ -16,6 +16,9 @@ import (
 // toVerify returns the nodes whose pods are checked after the plan. When a node joins or leaves, every other node gets new routes.
 // The check tries only a few peers of each node, so those nodes take part only until there are enough peers.
 func (c *Change) toVerify() []model.HostID {
+	if c.PodCheck != changedNodes {
+		return nil
+	}
 	ids := slices.Clone(c.Unverified)
 	var peers []model.HostID
 	for _, st := range c.plan.Stages {
@@ -33,6 +36,19 @@ func (c *Change) toVerify() []model.HostID {
 		}
 	}
 	return ids
+}
+
+// representatives returns the nodes to check after a change that affects all of them alike. It leaves out those that were NotReady
+// before, and prefers workers for the reason given in affected.
+func representatives(before, after *observe.Observation) []model.HostID {
+	nodes := lists.Where(podnetwork.Nodes(after), func(id model.HostID) bool {
+		return after.Have.At(id).Up() && !before.Have.At(id).Node.Ready.Is(false)
+	})
+	workers := lists.Where(nodes, func(id model.HostID) bool { return !after.Have.At(id).Roles.Has(model.ControlPlane) })
+	if len(workers) > 0 {
+		return workers
+	}
+	return nodes
 }
 
 var controlPlane = []model.Component{model.Etcd, model.APIServer, model.ControllerManager, model.Scheduler}

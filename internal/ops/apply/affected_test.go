@@ -100,3 +100,14 @@ func TestControlPlaneChangesAreCheckedFromAWorker(t *testing.T) {
 		}
 	}
 }
+
+func TestNodesThatWereNotReadyDoNotFailARotation(t *testing.T) {
+	for workers, want := range map[int]string{1: "[cp1]", 3: "[w2 w3]"} {
+		g := withWorkers(t, workers)
+		ob := &observe.Observation{Goal: g, Have: g.Want.Clone()}
+		ob.Have.Edit("w1", func(h *model.Host) { h.Node.Ready = model.Is(false) })
+		if got := fmt.Sprint(representatives(ob, ob)); got != want {
+			t.Errorf("%d workers: got %s", workers, got)
+		}
+	}
+}

@@ -46,6 +46,7 @@ type Change struct {
 	Warnings finding.List    // from the preflight checks
 	// Unverified are the nodes that an earlier apply changed without verifying their pods. Apply checks them even if the plan is empty.
 	Unverified []model.HostID
+	PodCheck   PodCheck
 	// Then, if not nil, runs under the lock once everything is done that does not wait for an unreachable host.
 	Then func(context.Context) error
 
@@ -121,7 +122,7 @@ func (c *Change) checkNodes(ctx context.Context) {
 }
 
 // Recover plans a recovery of etcd, whose outage is always accepted. A restore onto new hosts also runs the preflight checks, and
-// ends with the pod network check on every reachable node, because the surviving ones have lost their control plane too.
+// must pass the pod network check on every reachable node, because the surviving ones have lost their control plane too.
 func (o Operation) Recover(ctx context.Context, r goal.Recovery) (*Change, error) {
 	o.AcceptOutage = true
 	o.Engine.Recover(r)
@@ -129,9 +130,10 @@ func (o Operation) Recover(ctx context.Context, r goal.Recovery) (*Change, error
 	if err != nil {
 		return nil, err
 	}
-	c := &Change{Seen: ob, op: o, plan: p}
+	c := &Change{Seen: ob, op: o, plan: p, PodCheck: PodsMayFail}
 	if len(r.NewHosts) > 0 && len(p.Blocked) == 0 {
 		_, c.Warnings = o.Preflight(ob).Before(ctx, &c.plan, o.IgnoreHostChecks, o.MeasureDisks)
+		c.PodCheck = changedNodes
 		c.Unverified = lists.Where(podnetwork.Nodes(ob), func(id model.HostID) bool { return ob.Have.Hosts[id].Up() })
 	}
 	return c, nil
@@ -181,7 +183,7 @@ func (c *Change) Apply(ctx context.Context, command string, end func(context.Con
 	if c.recovers() {
 		change = func() error { return thenWrite(locked, c.op.Engine, steps, c.tryWrite) }
 	}
-	if len(c.Targets)+len(c.Unverified) == 0 {
+	if len(c.Targets)+len(c.Unverified) == 0 && c.PodCheck == changedNodes {
 		return end(locked, change())
 	}
 	if err = c.verified(locked, change); err == nil && c.before != 0 {

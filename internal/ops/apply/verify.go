@@ -14,12 +14,23 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
+// PodCheck says how the pod network is checked at the end of a change.
+type PodCheck int
+
+const (
+	changedNodes PodCheck = iota // as apply does
+	// PodsMustWork is for a change that affects all nodes alike.
+	PodsMustWork
+	// PodsMayFail is like PodsMustWork, but waits only briefly, and reports problems as warnings.
+	PodsMayFail
+)
+
 // PodNetworkError means that the hosts were changed as planned, but pods do not work on some of them.
 type PodNetworkError struct{ Problems finding.List }
 
 func (e PodNetworkError) Error() string {
 	return "the pod network check failed:\n" + finding.Text(e.Problems) +
-		"To accept these nodes as they are, pass --ignore-host-checks " + podnetwork.Check
+		"To accept these nodes as they are, pass --ignore-host-checks " + podnetwork.Check + " to apply"
 }
 
 // UnverifiedError means that the hosts were changed as planned, but the pod network check failed or could not be run.
@@ -39,7 +50,7 @@ func (c *Change) verified(ctx context.Context, change func() error) error {
 	}
 	var finished []engine.Event // held back, because event consumers treat it as success
 	e.Events = func(ev engine.Event) {
-		if ev.Kind == engine.StepRun { // the engine may take steps that were not in the plan
+		if ev.Kind == engine.StepRun && c.PodCheck == changedNodes { // the engine may take steps that were not in the plan
 			changed = lists.Add(changed, affected(c.Seen, *ev.Step)...)
 		}
 		if ev.Kind == engine.Finished {
@@ -55,11 +66,17 @@ func (c *Change) verified(ctx context.Context, change func() error) error {
 	if err != nil && !isDeferred {
 		return err
 	}
+	if c.PodCheck != changedNodes {
+		changed = representatives(c.Seen, e.LastObserved())
+	}
 	for _, r := range deferred.Steps { // a node that cannot finish joining yet is left to the next apply
 		// Its Node stays Ready for a while after the kubelet has stopped.
 		if ob := e.LastObserved(); !ob.API.Nodes[r.Step.Host].Ready || !ob.Have.At(r.Step.Host).Runs(model.Kubelet) {
 			changed = lists.Without(changed, []model.HostID{r.Step.Host})
 		}
+	}
+	if c.PodCheck == PodsMustWork {
+		podnetwork.Mark(ctx, e.LastObserved(), c.op.Hosts, changed)
 	}
 	note := func(text string) { tell(engine.Event{Kind: engine.Note, Text: text}) }
 	if failed := c.verify(ctx, lists.Set(changed), note); failed != nil {
@@ -76,7 +93,7 @@ func (c *Change) verify(ctx context.Context, ids []model.HostID, note func(strin
 		return nil
 	}
 	begun, ob := time.Now(), c.op.Engine.LastObserved()
-	ignored := !finding.Finding{Level: finding.Error, Check: podnetwork.Check}.Blocks(c.op.IgnoreHostChecks)
+	ignored := c.PodCheck == PodsMayFail || !finding.Finding{Level: finding.Error, Check: podnetwork.Check}.Blocks(c.op.IgnoreHostChecks)
 	waiting := func(what string) { note("waiting for the pod network: " + what) }
 	if ignored {
 		waiting = nil
@@ -86,7 +103,7 @@ func (c *Change) verify(ctx context.Context, ids []model.HostID, note func(strin
 	if err == nil {
 		results, err = podnetwork.Cluster{Seen: ob, Hosts: c.op.Hosts, API: api}.Verify(ctx, ids, waiting)
 	}
-	if err != nil && ignored && ctx.Err() == nil {
+	if err != nil && (ignored && ctx.Err() == nil || c.PodCheck == PodsMayFail) {
 		note("warning: could not check the pod network: " + err.Error())
 		return nil
 	} else if err != nil {
@@ -102,7 +119,7 @@ func (c *Change) verify(ctx context.Context, ids []model.HostID, note func(strin
 		for _, f := range r.Problems {
 			note("warning: " + f.Summary())
 		}
-		if r.Settled() || ignored {
+		if r.Settled() || ignored && c.PodCheck != PodsMayFail {
 			settled = append(settled, r.Node)
 		}
 		if len(r.Problems)+len(r.Unknown)+len(r.Skipped) == 0 {
@@ -112,6 +129,9 @@ func (c *Change) verify(ctx context.Context, ids []model.HostID, note func(strin
 	podnetwork.Unmark(ctx, ob, c.op.Hosts, settled)
 	for _, text := range podnetwork.Omissions(results, func(r podnetwork.Result) []string { return slices.Concat(r.Unknown, r.Skipped) }) {
 		note(text)
+	}
+	if c.PodCheck == PodsMayFail && slices.ContainsFunc(results, podnetwork.Result.Failed) {
+		note("nodes and pods may still be reconnecting; before you act on these warnings, wait a minute and run quorate doctor")
 	}
 	if len(passed) > 0 {
 		note(fmt.Sprintf("verified the pod network on %s in %s", model.Join(passed, ", "), time.Since(begun).Round(100*time.Millisecond)))

@@ -45,7 +45,11 @@ func PlanCAs(ctx context.Context, op apply.Operation, r CARequest) (*apply.Chang
 	}
 	p = op.Engine.PlanWith(ob, run.Rule)
 	p.Notes = slices.Concat(p.Notes, notes, nextNotes(ob, run))
-	return op.Check(ctx, ob, p, ob.Goal.Artifacts.Versions), nil
+	c := op.Check(ctx, ob, p, ob.Goal.Artifacts.Versions)
+	if keys := advancing(ob, run); !p.Empty() && (len(keys) == 0 || keys[0] == model.KubernetesCA) {
+		c.PodCheck = apply.PodsMustWork
+	}
+	return c, nil
 }
 
 // rotation returns where this run stops, or the reason for refusing. pending means that apply would change something.
@@ -121,7 +125,7 @@ func checkCAs(ctx context.Context, op apply.Operation, ob *observe.Observation, 
 	}
 	is, until := ob.Have.Generations[model.KubernetesCA], run.Until[model.KubernetesCA]
 	if !r.Rollback && is.Phase() != model.UseNew {
-		note, err := podsNote(ctx, api, ob, r, until >= is.Until(model.UseNew))
+		note, err := podsNote(ctx, api, ob, run, until >= is.Until(model.UseNew))
 		if err != nil {
 			return nil, err
 		}
@@ -162,7 +166,7 @@ func refusedOr(why string, err error) error {
 }
 
 // podsNote lists the pods that must restart before the Kubernetes CA is switched. If this run switches it, that needs consent.
-func podsNote(ctx context.Context, api *kubeapi.Client, ob *observe.Observation, r CARequest, switches bool) ([]string, error) {
+func podsNote(ctx context.Context, api *kubeapi.Client, ob *observe.Observation, r certs.CARotation, switches bool) ([]string, error) {
 	pods, err := api.CAReaders(ctx, ob.Shared.CA)
 	if err != nil {
 		return nil, err
@@ -174,7 +178,7 @@ func podsNote(ctx context.Context, api *kubeapi.Client, ob *observe.Observation,
 	}
 	const most = 200
 	old := certs.OldPods(pods, ob.Have)
-	stay := lists.Where(old, func(p kubeapi.CAReader) bool { return p.Owner == "" || !r.RestartPods })
+	stay := lists.Where(old, r.Spares)
 	switch {
 	case len(old) == 0:
 		return nil, nil

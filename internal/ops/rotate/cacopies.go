@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -62,16 +63,25 @@ func otherCopies(ctx context.Context, hosts map[model.HostID]host.Host, ob *obse
 				}
 			}
 		}
-		var found []string
-		for file, on := range where.All() {
-			found = append(found, file+" on "+model.Join(on, ", "))
-		}
-		if len(found) > 0 {
-			notes = append(notes, fmt.Sprintf("these copies of the %s are not updated, %s: %s", k, consequence(ca),
-				lists.Abridge(found, "; ", 10)))
-		}
+		notes = append(notes, copyNotes(&where, k, consequence(ca))...)
 	}
 	return notes, nil
+}
+
+// copyNotes describes the copies of a CA, given the hosts that have each file.
+func copyNotes(where *lists.Groups[string, model.HostID], k model.Key, consequence string) (notes []string) {
+	var found []string
+	for file, on := range where.All() {
+		if at := file + " on " + model.Join(on, ", "); path.Base(file) == "calico-kubeconfig" {
+			notes = append(notes, "Calico updates its copy of the "+k.String()+" when its pod on the node is re-created: "+at)
+		} else {
+			found = append(found, at)
+		}
+	}
+	if len(found) > 0 {
+		notes = append(notes, fmt.Sprintf("these copies of the %s are not updated, %s: %s", k, consequence, lists.Abridge(found, "; ", 10)))
+	}
+	return notes
 }
 
 // needles returns text that identifies a CA's certificate, one alternative a line: a line of its signature in PEM, and that line as it

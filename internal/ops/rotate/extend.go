@@ -53,6 +53,9 @@ func PlanExtension(ctx context.Context, op apply.Operation, r CARequest) (*apply
 	p.Notes = slices.Concat(p.Notes, notes, more, pods.planNotes(ctx, ob, slices.Contains(x.CAs, model.KubernetesCA), now))
 	c := op.Check(ctx, ob, p, ob.Goal.Artifacts.Versions)
 	c.Then = pods.finish
+	if r.RestartPods || slices.Contains(x.CAs, model.KubernetesCA) {
+		c.PodCheck = apply.PodsMayFail
+	}
 	return c, nil
 }
 

@@ -55,7 +55,13 @@ func Plan(ctx context.Context, op apply.Operation, key model.Key, atOnce bool) (
 	}
 	p = op.Engine.PlanWith(ob, rule)
 	p.Notes = append(p.Notes, lists.Without(append(encryptionNotes(ob, key), note), []string{""})...)
-	return op.Check(ctx, ob, p, ob.Goal.Artifacts.Versions), nil
+	c := op.Check(ctx, ob, p, ob.Goal.Artifacts.Versions)
+	if key == model.ServiceAccountKey && until.Phase() == model.OneKey { // a network plugin may have a token of the dropped key
+		if c.PodCheck = apply.PodsMustWork; atOnce {
+			c.PodCheck = apply.PodsMayFail
+		}
+	}
+	return c, nil
 }
 
 // encryptionNotes returns what the owner of an adopted cluster should know before its encryption configuration changes.

@@ -24,6 +24,13 @@ func OldPods(pods []kubeapi.CAReader, have model.Cluster) []kubeapi.CAReader {
 	return lists.Where(pods, func(p kubeapi.CAReader) bool { return p.Old && have.Hosts[model.HostID(p.Node)].Up() })
 }
 
+// Spares reports whether a pod is left running although it may not trust the new CA. SkipPods does not extend to the network plugin,
+// which may need the API to start any other pod.
+func (r CARotation) Spares(p kubeapi.CAReader) bool {
+	evicted := r.RestartPods || r.SkipPods && p.Plugin
+	return p.Owner == "" || !evicted
+}
+
 // PodNames lists pods for a message, up to a limit.
 func PodNames(pods []kubeapi.CAReader, limit int) string {
 	return lists.Abridge(lists.Map(pods, kubeapi.CAReader.String), ", ", limit)
@@ -80,7 +87,7 @@ type podRoll struct {
 // advance evicts the pods that are next, and returns what there is to wait for, or "" if nothing.
 func (r *podRoll) advance(ctx context.Context, pods []kubeapi.CAReader) (waits string, err error) {
 	old := OldPods(pods, r.env.Have)
-	stay := lists.Where(old, func(p kubeapi.CAReader) bool { return p.Owner == "" || !r.RestartPods })
+	stay := lists.Where(old, r.Spares)
 	if early := lists.Where(old, func(p kubeapi.CAReader) bool { return p.Early }); len(early) > 0 {
 		return "the controller manager has not published it in the namespace " + early[0].Namespace, nil
 	}

@@ -84,3 +84,16 @@ func TestRepeatedRunWaitsForTheLastReplacement(t *testing.T) {
 		}
 	}
 }
+
+func TestNetworkPluginIsNotSkipped(t *testing.T) {
+	have := model.New("t")
+	have.Put("w1", model.Host{Reached: model.Is(true)})
+	var got evictions
+	roll := podRoll{CARotation: CARotation{SkipPods: true}, api: &got, ready: map[string]int{},
+		env: remote.Env{Have: have, Say: func(string, ...any) {}}}
+	waits, err := roll.advance(t.Context(), []kubeapi.CAReader{{Pod: kubeapi.Pod{Name: "web"}, Node: "w1", Owner: "a", Old: true},
+		{Pod: kubeapi.Pod{Name: "net"}, Node: "w1", Owner: "b", Old: true, Plugin: true}})
+	if err != nil || waits == "" || !slices.Equal(got, evictions{"net"}) {
+		t.Errorf("evicted %v, waits for %q: %v", got, waits, err)
+	}
+}
