@@ -36,10 +36,14 @@ artifacts: build ## fetch Kubernetes, etcd and the rest: prebuilt if available, 
 image: build ## build the lab hosts' file system (2 minutes the first time, then cached)
 	@hack/image.sh $(QUORATE)
 
-demo: ## create a cluster of 3 control plane nodes and 2 workers on this machine
+demo: ## create a cluster of CONTROL_PLANES=3 and WORKERS=2 on this machine; PREBUILT=1 uses bin/ as it is, and needs no Go
+ifdef PREBUILT
+	@hack/setup.sh prebuilt
+else
 	@hack/setup.sh demo
 	@echo "demo: compiling quorate; the first time, this takes a minute or two"
 	@$(MAKE) build
+endif
 	@hack/demo.sh $(QUORATE)
 
 demo-down: ## remove the demo; the artifact store and the lab image are kept

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Creates a cluster of three control plane nodes and two workers on this machine. It is safe to run again:
+# Creates a cluster on this machine, by default of three control plane nodes and two workers. It is safe to run again:
 # it keeps existing hosts, powers on stopped ones, and applies the file.
 set -euo pipefail
 quorate=$(realpath "${1:?usage: demo.sh QUORATE}")
@@ -19,7 +19,7 @@ if [ -n "$hosts" ] && ! [ -e demo.yaml ]; then
 	hosts=
 fi
 if [ -z "$hosts" ]; then
-	show "$quorate" lab up demo --control-planes 3 --workers 2 --quick ${like:+--like "$like"}
+	show "$quorate" lab up demo --control-planes "${CONTROL_PLANES:-3}" --workers "${WORKERS:-2}" --quick ${like:+--like "$like"}
 else
 	echo "demo: the lab already exists"
 	while read -r host state; do
@@ -43,6 +43,6 @@ The cluster is up. In $PWD:
   $quorate status -f demo.yaml
   $quorate lab power-off demo/cp1 --hard    # pull a plug, then ask for the status again
   $quorate lab power-on demo/cp1
-  $quorate lab ssh demo/cp2
+  $quorate lab ssh demo/cp1
 Take it away: make demo-down
 END

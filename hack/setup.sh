@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs what building, testing and labs need and this machine lacks; with the
-# argument "demo", what the demo needs.
+# argument "demo", what the demo needs; with "prebuilt", the same without compilers.
 set -euo pipefail
 
 die() { echo "setup: $*" >&2; exit 1; }
@@ -8,14 +8,16 @@ die() { echo "setup: $*" >&2; exit 1; }
 [ "$(uname -s)" = Linux ] || die "lab hosts are systemd-nspawn containers: they need Linux, and this is $(uname -s). On other systems: go build ./cmd/quorate"
 [ "$(id -u)" = 0 ] || die "lab hosts need root; next: run the same command with sudo (or: make build lint, go test ./..., which do not need root)"
 
-if ! command -v go >/dev/null; then
-	die "Go was not found on the PATH or in /usr/local/go/bin; next: install Go 1.26 or newer from https://go.dev/dl/"
+if [ "${1:-}" != prebuilt ]; then
+	if ! command -v go >/dev/null; then
+		die "Go was not found on the PATH or in /usr/local/go/bin; next: install Go 1.26 or newer from https://go.dev/dl/"
+	fi
+	version=$(go env GOVERSION)
+	case $version in
+	go1.2[6-9]* | go1.[3-9][0-9]* | devel*) ;;
+	*) die "this is $version, and quorate needs go1.26 or newer; next: https://go.dev/dl/" ;;
+	esac
 fi
-version=$(go env GOVERSION)
-case $version in
-go1.2[6-9]* | go1.[3-9][0-9]* | devel*) ;;
-*) die "this is $version, and quorate needs go1.26 or newer; next: https://go.dev/dl/" ;;
-esac
 
 # Each command or file path to check, and the Debian package that provides it.
 needs="
@@ -28,17 +30,20 @@ ip iproute2
 ss iproute2
 nsenter util-linux
 mount mount
-gcc gcc
-pkg-config pkg-config
+modprobe kmod
 ps procps
 curl curl
 jq jq
 /usr/share/keyrings/debian-archive-keyring.gpg debian-archive-keyring
 /etc/ssl/certs/ca-certificates.crt ca-certificates
+"
+[ "${1:-}" = prebuilt ] || needs+="
+gcc gcc
+pkg-config pkg-config
 /usr/lib/*/libseccomp.a libseccomp-dev
 /usr/lib/*/libc.a libc6-dev
 "
-[ "${1:-}" = demo ] || needs+="
+[ -n "${1:-}" ] || needs+="
 sshd openssh-server
 nginx nginx-light
 /usr/lib/nginx/modules/ngx_stream_module.so libnginx-mod-stream
@@ -121,4 +126,4 @@ room "${XDG_CACHE_HOME:-$HOME/.cache}" 15
 room /var/lib 5
 memory=$(awk '/^MemAvailable/ {print int($2 / 1048576)}' /proc/meminfo)
 [ "$memory" -ge 5 ] || echo "setup: warning: $memory GiB of memory are free; five lab hosts with a cluster take 3, building Kubernetes 4" >&2
-echo "setup: this machine has all prerequisites ($version)"
+echo "setup: this machine has all prerequisites${version:+ ($version)}"

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"context"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -29,9 +30,16 @@ func hierarchies() ([]hierarchy, error) {
 	if err != nil {
 		return nil, err
 	}
+	return parseHierarchies(string(text))
+}
+
+func parseHierarchies(mounts string) ([]hierarchy, error) {
 	var all []hierarchy
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(mounts) {
 		f := strings.Fields(line)
+		if len(f) > 2 && f[2] == "cgroup2" && f[1] == "/sys/fs/cgroup" { // a VPN client may mount the v1 net_cls controller below it
+			return []hierarchy{{f[1], true}}, nil
+		}
 		if len(f) > 2 && (f[2] == "cgroup" || f[2] == "cgroup2") && strings.HasPrefix(f[1], "/sys/fs/cgroup") {
 			all = append(all, hierarchy{unescapeMount(f[1]), f[2] == "cgroup2"})
 		}
@@ -54,17 +62,20 @@ func underSystemd() bool {
 //go:embed entercgroups.sh
 var enterScript string
 
+//go:embed enterscope.sh
+var scopeScript string
+
 // enterCgroups creates the host's cgroups, and returns a command prefix that starts a process in them.
 //
 // With cgroup v2 under systemd, systemd-run creates a delegated scope. Elsewhere, a shell joins each group and then execs the command.
-// The v2 paths are untested.
+// Cgroup v2 without systemd is untested.
 func enterCgroups(name string) ([]string, error) {
 	all, err := hierarchies()
 	if err != nil {
 		return nil, fmt.Errorf("find cgroups: %w", err)
 	}
 	if unified(all) && underSystemd() {
-		return []string{"systemd-run", "--scope", "--quiet", "--collect", "--unit=" + name, "--property=Delegate=yes", "--"}, nil
+		return []string{"sh", "-c", scopeScript, "sh", name + ".scope"}, nil
 	}
 	prefix := []string{"sh", "-ec", enterScript, "sh"}
 	for _, h := range all {
@@ -82,7 +93,11 @@ func makeCgroup(h hierarchy, dir string) error {
 		// Enable all controllers for child groups. In a hybrid setup, v2 has none.
 		if names, err := os.ReadFile(filepath.Join(h.path, "cgroup.controllers")); err == nil {
 			for _, c := range strings.Fields(string(names)) {
-				os.WriteFile(filepath.Join(h.path, "cgroup.subtree_control"), []byte("+"+c), 0)
+				err := os.WriteFile(filepath.Join(h.path, "cgroup.subtree_control"), []byte("+"+c), 0)
+				if c == "memory" && errors.Is(err, unix.EBUSY) {
+					return fmt.Errorf("the memory controller cannot be enabled while %s has processes, as in a container; "+
+						"next: move them to a child cgroup, or use a physical or virtual machine", h.path)
+				}
 			}
 		}
 		return mkdirIfAbsent(dir)
@@ -157,6 +172,9 @@ func killCgroups(dirs []string) error {
 		return fmt.Errorf("kill the processes of %s: %v are still running", dirs[0], left)
 	}
 	for _, dir := range dirs {
+		if strings.HasSuffix(dir, ".scope") { // systemd may keep a scope whose cgroup is removed before it has seen it empty
+			run(context.Background(), nil, "systemctl", "stop", filepath.Base(dir))
+		}
 		var err error
 		if !waitUntil(5*time.Second, func() bool { err = removeCgroup(dir); return err == nil }) {
 			return fmt.Errorf("remove cgroup: %w", err)

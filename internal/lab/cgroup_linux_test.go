@@ -88,3 +88,15 @@ func TestKillFrozenCgroups(t *testing.T) {
 		t.Errorf("left: %v", left)
 	}
 }
+
+func TestUnifiedHierarchy(t *testing.T) {
+	const v1 = "net_cls /sys/fs/cgroup/net_cls cgroup rw,net_cls 0 0\n"
+	for mounts, want := range map[string]bool{
+		"cgroup2 /sys/fs/cgroup cgroup2 rw 0 0\n" + v1:         true,
+		"cgroup2 /sys/fs/cgroup/unified cgroup2 rw 0 0\n" + v1: false,
+	} {
+		if got := unified(testenv.Must(parseHierarchies(mounts))); got != want {
+			t.Errorf("unified is %t for:\n%s", got, mounts)
+		}
+	}
+}

@@ -48,6 +48,9 @@ func (l *Lab) clusterFile() []byte {
 	} else if l.Hosts[0].Machine {
 		kinds = "virtual machines and " + kinds
 	}
+	if l.swap {
+		settings = strings.Replace(settings, "    oomScoreAdj:", "    failSwapOn: false # the machine has swap\n    oomScoreAdj:", 1)
+	}
 	fmt.Fprintf(&b, `# Written by "quorate lab up %[1]s": the hosts are %[9]s on
 # this machine, in %[2]s. "quorate lab down %[1]s" removes them.
 apiVersion: quorate.dev/v1alpha1

@@ -58,6 +58,8 @@ type Lab struct {
 	Kubernetes string            `json:"kubernetes,omitempty"`
 	Versions   map[string]string `json:"versions,omitempty"`
 	Source     string            `json:"source,omitempty"`
+
+	swap bool // this machine has swap
 }
 
 // The phases of a lab. A lab that is starting or stopping while nobody holds its lock was left by a killed command.

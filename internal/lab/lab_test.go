@@ -166,3 +166,12 @@ func TestClusterFile(t *testing.T) {
 		}
 	}
 }
+
+func TestClusterFileToleratesTheMachinesSwap(t *testing.T) {
+	for _, swap := range []bool{false, true} {
+		l := &Lab{Name: "demo", Hosts: []Host{{Name: "cp1", Role: RoleControlPlane, Address: addressIn(0, 11)}}, swap: swap}
+		if text := string(l.clusterFile()); strings.Contains(text, "\n    failSwapOn: false") != swap {
+			t.Errorf("with swap %t, the file is:\n%s", swap, text)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,6 +16,31 @@ var machineSettings = map[string]int{
 	"fs/inotify/max_user_instances":  4096,
 	"fs/inotify/max_user_watches":    524288,
 	"net/netfilter/nf_conntrack_max": 131072,
+}
+
+// loadModules loads the kernel modules that containers need and cannot load. The preflight checks report a missing br_netfilter.
+func loadModules(ctx context.Context) error {
+	const filter = "net/bridge/bridge-nf-call-"
+	if _, err := readSetting("net/netfilter/nf_conntrack_max"); err != nil {
+		run(ctx, nil, "modprobe", "nf_conntrack")
+	}
+	if _, err := readSetting(filter + "iptables"); err == nil {
+		return nil
+	}
+	run(ctx, nil, "modprobe", "br_netfilter")
+	// Loading it would subject all of this machine's bridges to its firewall. Containers have their own copies of these settings.
+	for _, family := range []string{"iptables", "ip6tables", "arptables"} {
+		if err := writeSetting(filter+family, 0); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// hasSwap reports whether this machine has swap, which the kubelets in its containers see.
+func hasSwap() bool {
+	text, _ := os.ReadFile("/proc/swaps")
+	return strings.Count(string(text), "\n") > 1
 }
 
 func savedSettings() string { return filepath.Join(stateRoot, "settings.json") }

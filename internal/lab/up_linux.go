@@ -165,7 +165,7 @@ func found(ctx context.Context, o Options, images map[string]string) (*Lab, erro
 	}
 	l := &Lab{
 		Name: o.Name, Subnet: subnet, Seed: o.Seed, Created: time.Now().UTC().Truncate(time.Second), Phase: phaseStarting,
-		Kubernetes: o.Kubernetes, Versions: o.Versions, Source: o.Source,
+		Kubernetes: o.Kubernetes, Versions: o.Versions, Source: o.Source, swap: hasSwap(),
 		File:    filepath.Join(dir, o.Name+".yaml"),
 		KeyFile: filepath.Join(dir, o.Name+".key"),
 		Known:   filepath.Join(dir, o.Name+".known_hosts"),
@@ -176,8 +176,8 @@ func found(ctx context.Context, o Options, images map[string]string) (*Lab, erro
 	for i := range l.Hosts {
 		l.Hosts[i].Image = images[l.Hosts[i].recipe().digest()]
 	}
-	if err := raiseSettings(); err != nil {
-		return nil, fmt.Errorf("raise the machine's limits: %w", err)
+	if err := errors.Join(loadModules(ctx), raiseSettings()); err != nil {
+		return nil, fmt.Errorf("change the machine's kernel settings: %w", err)
 	}
 	if err := os.MkdirAll(l.dir(), 0o755); err != nil {
 		return nil, err
