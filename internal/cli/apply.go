@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/cli/htmlreport"
+	"quorate.dev/quorate/internal/client/traffic"
 	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
@@ -149,6 +150,9 @@ func (s *session) apply(cmd *cobra.Command, f form, c *apply.Change, doing strin
 	return nil
 }
 
+// probeReport is the context key of a *traffic.Report that receives the results of --probe.
+type probeReport struct{}
+
 // probed calls do. If probe is set, it sends requests to the cluster in the meantime and reports the results.
 func (s *session) probed(cmd *cobra.Command, f form, ob *observe.Observation, probe bool, do func() error) error {
 	if !probe {
@@ -168,6 +172,9 @@ func (s *session) probed(cmd *cobra.Command, f form, ob *observe.Observation, pr
 		return failed // that is the cause
 	case errors.Is(err, engine.ErrNeverQueried):
 		return fmt.Errorf("--probe: %w", err)
+	}
+	if into, ok := cmd.Context().Value(probeReport{}).(*traffic.Report); ok {
+		*into = report
 	}
 	j := openJournal(s.file, s.engine.ClusterID, s.origin)
 	j.add(p.Event(s.engine.RunID(), report))

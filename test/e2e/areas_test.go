@@ -26,5 +26,6 @@ var (
 	cniPlugins  = area{"internal/render/addon/plugin", "internal/artifact/plugin", "internal/reconcile/step/nodes/clean"}
 	sshClient   = area{"internal/node/host/"}
 	labs        = area{"internal/lab/"}
+	accepting   = area{"internal/ops/acceptance/", "internal/cli/acceptance"}
 	packaging   = area{"hack/release/"}
 )
