@@ -53,6 +53,8 @@ openssl openssl
 socat socat
 zstd zstd
 iptables iptables
+ipset ipset
+modprobe kmod
 conntrack conntrack
 age age
 gpg gpg

@@ -22,7 +22,7 @@ type image struct {
 	bare     bool // without the base layer (passwd, /tmp)
 	// tools are binaries from this machine that a local build includes, with their shared libraries.
 	tools    []tool
-	iptables bool // it also includes iptables and conntrack, if this machine has them
+	iptables bool // it also includes the ProxyTools that this machine has
 }
 
 // OfficialRegistry is where the Kubernetes project publishes its images.
@@ -41,7 +41,6 @@ var images = []image{
 		programs: []string{"quorate-test"}, dir: "/"},
 	{name: "etcd", ref: etcdRef, programs: []string{"etcd", "etcdctl", "etcdutl"}, dir: "/usr/local/bin/"},
 	kubeImage("kube-apiserver"), kubeImage("kube-controller-manager"), kubeImage("kube-scheduler"),
-	// A local build has no ipset, so it does not support the IPVS mode.
 	{name: "kube-proxy", ref: func(v Versions) string { return OfficialRegistry + "/kube-proxy:" + v.Kubernetes },
 		programs: []string{"kube-proxy"}, dir: "/usr/local/bin/", tools: []tool{{"nft", "nftables"}}, iptables: true},
 }

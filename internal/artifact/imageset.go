@@ -102,7 +102,8 @@ func (s *Store) imageSet(ctx context.Context, key Key, set string, imgs []image,
 			return File{}, err
 		}
 		if key.Source == "modules" && len(img.tools) > 0 {
-			of.nft, of.iptables = nftVersion(ctx), iptablesFiles() != nil
+			of.nft = nftVersion(ctx)
+			of.tools, _ = localProxyTools()
 		}
 		digest, err := got.Digest()
 		if err != nil {
@@ -134,11 +135,12 @@ func writeTar(path string, list []named, arch string) error {
 	return errors.Join(writeLayout(out, list, arch), out.Close())
 }
 
-// outdated reports whether a set was built with an older imageFormat, or before this machine had iptables.
+// outdated reports whether a set with kube-proxy was built with an older imageFormat, or with fewer tools than this machine has.
 func (s *Store) outdated(set File) bool {
+	local, _ := localProxyTools()
 	have, _ := s.newest([]string{set.Name}, func(e Entry) bool {
 		r := e.Files[set.Name]
-		return r.SHA256 == set.SHA256 && e.Source == "modules" && (r.Format < imageFormat || r.NFT != "" && !r.IPTables && iptablesFiles() != nil)
+		return r.SHA256 == set.SHA256 && e.Source == "modules" && (r.Format < imageFormat || local.exceeds(r.ProxyTools))
 	})
 	return have != nil
 }

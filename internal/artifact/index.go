@@ -52,10 +52,10 @@ type Record struct {
 	// Images are the digests of the manifests in an image set, by the images' names.
 	Images map[string]string `json:"images,omitempty"`
 	// NFT is the version of nft in the set's kube-proxy image, if nft was copied from the machine that built the set.
-	NFT      string    `json:"nft,omitempty"`
-	IPTables bool      `json:"iptables,omitempty"` // iptables and conntrack were copied too
-	Format   int       `json:"format,omitempty"`   // the imageFormat of an image set; absent means 1
-	Made     time.Time `json:"made"`
+	NFT string `json:"nft,omitempty"`
+	ProxyTools
+	Format int       `json:"format,omitempty"` // the imageFormat of an image set; absent means 1
+	Made   time.Time `json:"made"`
 	// Seconds is how long it took to produce this file and those produced with it.
 	Seconds float64 `json:"seconds"`
 }
@@ -105,11 +105,11 @@ func (s *Store) lookupOf(key Key, names []string, tell telling, serves func(stri
 
 // origin holds the fields of a Record that say where its file came from.
 type origin struct {
-	from     string            // SHA-256 of the download
-	images   map[string]string // digests of an image set's manifests, by name
-	nft      string
-	iptables bool
-	format   int
+	from   string            // SHA-256 of the download
+	images map[string]string // digests of an image set's manifests, by name
+	nft    string
+	tools  ProxyTools
+	format int
 }
 
 // record adds files to the entry of key. The caller holds the component's lock.
@@ -124,7 +124,7 @@ func (s *Store) record(key Key, took time.Duration, of origin, files ...File) er
 	}
 	for _, f := range files {
 		e.Files[f.Name] = Record{SHA256: f.SHA256, Size: f.Size, From: of.from, Images: of.images, NFT: of.nft, Format: of.format,
-			IPTables: of.iptables, Made: time.Now().UTC().Truncate(time.Second), Seconds: took.Round(100 * time.Millisecond).Seconds()}
+			ProxyTools: of.tools, Made: time.Now().UTC().Truncate(time.Second), Seconds: took.Round(100 * time.Millisecond).Seconds()}
 	}
 	return s.writeEntry(e)
 }

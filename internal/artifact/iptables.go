@@ -2,68 +2,104 @@ package artifact
 
 import (
 	"context"
+	_ "embed"
+	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
+
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
-// iptablesFiles returns what kube-proxy's iptables mode needs, apart from shared libraries: the file on this machine for each path in the
-// image. It returns nil if anything is missing. The backend is nf_tables, as on the hosts that quorate sets up.
-func iptablesFiles() map[string]string {
-	iptables, err := lookTool("xtables-nft-multi")
-	if err != nil {
-		return nil
-	}
-	conntrack, err := lookTool("conntrack")
-	if err != nil {
-		return nil
-	}
-	resolved, err := filepath.EvalSymlinks(iptables)
-	if err != nil {
-		return nil
-	}
-	prefix := filepath.Dir(filepath.Dir(resolved)) // the extensions are installed below the same prefix
-	debian, _ := filepath.Glob(filepath.Join(prefix, "lib", "*", "xtables", "*.so"))
-	others, _ := filepath.Glob(filepath.Join(prefix, "lib*", "xtables", "*.so"))
-	files := map[string]string{}
-	for _, extension := range slices.Concat(debian, others) {
-		if _, err := os.Stat(extension); err == nil {
-			files[extension] = extension
+//go:embed iptables.sh
+var iptablesScript string
+
+// ProxyTools says which optional programs a locally built kube-proxy image has.
+type ProxyTools struct {
+	IPTables bool `json:"iptables,omitempty"`       // iptables with the nf_tables backend, and conntrack
+	Legacy   bool `json:"iptablesLegacy,omitempty"` // the legacy backend too
+	IPVS     bool `json:"ipvs,omitempty"`           // ipset and modprobe too
+}
+
+const nftBackend = "/usr/sbin/xtables-nft-multi"
+
+// localProxyTools returns the programs that this machine has, and its file for each path in the image, apart from shared libraries.
+func localProxyTools() (has ProxyTools, files map[string]string) {
+	files = map[string]string{}
+	addAll := func(paths ...string) bool {
+		found := map[string]string{}
+		for _, at := range paths {
+			var err error
+			if found[at], err = lookTool(path.Base(at)); err != nil {
+				return false
+			}
 		}
+		maps.Copy(files, found)
+		return true
 	}
-	if len(files) == 0 {
+	if !addAll(nftBackend, "/usr/sbin/conntrack") {
+		return has, nil
+	}
+	for _, extension := range iptablesExtensions(files[nftBackend]) {
+		files[extension], has.IPTables = extension, true
+	}
+	if !has.IPTables {
+		return has, nil
+	}
+	has.Legacy, has.IPVS = addAll("/usr/sbin/xtables-legacy-multi", "/bin/sh"), addAll("/usr/sbin/ipset", "/usr/sbin/modprobe")
+	return has, files
+}
+
+// iptablesExtensions returns the extensions below a program's prefix. Without a merged /usr, those of a program in /sbin may be in /usr.
+func iptablesExtensions(program string) (all []string) {
+	resolved, err := filepath.EvalSymlinks(program)
+	if err != nil {
 		return nil
 	}
-	files["/usr/sbin/conntrack"] = conntrack
+	for _, lib := range []string{"lib/*", "lib*", "usr/lib/*", "usr/lib*"} {
+		found, _ := filepath.Glob(filepath.Join(filepath.Dir(filepath.Dir(resolved)), lib, "xtables", "*.so"))
+		all = append(all, lists.Where(found, resolves)...)
+	}
+	return all
+}
+
+func resolves(file string) bool {
+	_, err := os.Stat(file)
+	return err == nil
+}
+
+// addProxyTools adds the programs that this machine has, and their shared libraries. It returns the scripts that go with them.
+func addProxyTools(ctx context.Context, files map[string]string) (scripts []systemFile, err error) {
+	has, tools := localProxyTools()
+	if !has.IPTables {
+		return nil, nil
+	}
+	maps.Copy(files, tools)
+	if err := addDependencies(ctx, files, slices.Collect(maps.Values(tools))...); err != nil {
+		return nil, err
+	}
+	if has.IPVS {
+		addDecompressors(files)
+	}
 	for _, name := range []string{"iptables", "iptables-save", "iptables-restore", "ip6tables", "ip6tables-save", "ip6tables-restore"} {
-		files["/usr/sbin/"+name] = iptables
-	}
-	return files
-}
-
-// addIPTables adds those files and their shared libraries, if this machine has them.
-func addIPTables(ctx context.Context, files map[string]string) error {
-	var objects []string
-	for at, from := range iptablesFiles() {
-		files[at], objects = from, append(objects, from)
-	}
-	if len(objects) == 0 {
-		return nil
-	}
-	return addDependencies(ctx, files, objects...)
-}
-
-// ProxyModes returns the modes that a set's kube-proxy image supports if it was built locally, and nil for the upstream image.
-func (s *Store) ProxyModes(set File) ([]string, error) {
-	all, err := s.List()
-	for _, l := range all {
-		switch {
-		case l.Record.SHA256 != set.SHA256:
-		case l.Record.IPTables:
-			return []string{"nftables", "iptables"}, nil
-		case l.Record.NFT != "":
-			return []string{"nftables"}, nil
+		if at := "/usr/sbin/" + name; has.Legacy {
+			scripts = append(scripts, systemFile{at: at, text: iptablesScript, sum: host.Sum([]byte(iptablesScript))})
+		} else {
+			files[at] = tools[nftBackend]
 		}
 	}
-	return nil, err
+	return scripts, nil
+}
+
+// addDecompressors adds the libraries for compressed kernel modules. A recent modprobe loads them on demand, so ldd does not list them.
+func addDecompressors(files map[string]string) {
+	for _, at := range slices.Collect(maps.Keys(files)) {
+		for _, name := range []string{"liblzma.so.5", "libzstd.so.1", "libz.so.1"} {
+			if library := path.Join(path.Dir(at), name); path.Base(at) == "libc.so.6" && resolves(library) {
+				files[library] = library
+			}
+		}
+	}
 }

@@ -3,10 +3,7 @@ package artifact
 import (
 	"net/http"
 	"net/http/httptest"
-	"os/exec"
-	"runtime"
 	"slices"
-	"syscall"
 	"testing"
 
 	"quorate.dev/quorate/internal/config/release"
@@ -55,26 +52,5 @@ func TestReleaseWithoutAChecksumFile(t *testing.T) {
 	}
 	if _, err := fetch("v1.16.0", ""); err == nil {
 		t.Error("a newer release was accepted without its checksum file")
-	}
-}
-
-// With nothing but the image's files, iptables loads the extensions of kube-proxy's rules.
-func TestKubeProxyImageRunsIPTables(t *testing.T) {
-	if testenv.Root(t); iptablesFiles() == nil {
-		testenv.Missing(t, "iptables and conntrack")
-	}
-	root := t.TempDir()
-	for _, f := range testenv.Must(linked(t.Context(), testenv.Must(imageOf("kube-proxy")), nil, runtime.GOARCH)) {
-		testenv.CreateFile(t, root+f.at, testenv.ReadFile(t, f.from), 0o755)
-	}
-	for want, args := range map[string][]string{
-		"--probability":    {"iptables", "-m", "statistic", "--help"},
-		"--to-destination": {"iptables", "-j", "DNAT", "--help"},
-		"nf_tables":        {"ip6tables-restore", "--version"},
-		"conntrack":        {"conntrack", "--version"},
-	} {
-		cmd := exec.Command("/usr/sbin/"+args[0], args[1:]...)
-		cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Chroot: root}
-		testenv.Contains(t, string(testenv.Run(t, cmd)), want)
 	}
 }

@@ -25,6 +25,7 @@ type tool struct {
 // systemFile is a file on this machine, with its path in an image.
 type systemFile struct {
 	at, from string
+	text     string // the content of a script, which has no such file
 	sum      string
 	size     int64
 }
@@ -47,8 +48,10 @@ func linked(ctx context.Context, img image, programs []File, arch string) ([]sys
 			return nil, err
 		}
 	}
+	var out []systemFile
 	if img.iptables {
-		if err := addIPTables(ctx, files); err != nil {
+		var err error
+		if out, err = addProxyTools(ctx, files); err != nil {
 			return nil, err
 		}
 	}
@@ -57,7 +60,6 @@ func linked(ctx context.Context, img image, programs []File, arch string) ([]sys
 			return nil, err
 		}
 	}
-	var out []systemFile
 	for at, from := range files {
 		whole, err := filepath.EvalSymlinks(from)
 		if err != nil {
@@ -183,9 +185,20 @@ func writeSystem(w *tar.Writer, files []systemFile) error {
 				return err
 			}
 		}
-		if err := copyFrom(w, f.at[1:], f.from, f.size); err != nil {
+		if err := f.write(w); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (f systemFile) write(w *tar.Writer) error {
+	if f.text == "" {
+		return copyFrom(w, f.at[1:], f.from, f.size)
+	}
+	if err := w.WriteHeader(&tar.Header{Name: f.at[1:], Mode: 0o755, Size: int64(len(f.text)), ModTime: epoch}); err != nil {
+		return err
+	}
+	_, err := io.WriteString(w, f.text)
+	return err
 }

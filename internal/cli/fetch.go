@@ -37,6 +37,12 @@ func noArtifacts(_ *cobra.Command, _ *target, file *spec.Cluster) (goal.Artifact
 	return fetch.Minimal(file)
 }
 
+// proxyModes is like noArtifacts, and adds the modes that the kube-proxy image supports.
+func proxyModes(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
+	a, err := fetch.Minimal(file)
+	return t.fetcher(cmd, file).WithProxyModes(cmd.Context(), a), err
+}
+
 // artifactNames provides only the names and versions of the artifacts, which is all that a plan needs.
 func artifactNames(cmd *cobra.Command, t *target, file *spec.Cluster) (goal.Artifacts, error) {
 	return t.fetcher(cmd, file).Names(cmd.Context(), func(_ string, err error) error { return err }, noteUnbuilt(cmd))

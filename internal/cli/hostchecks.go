@@ -20,7 +20,7 @@ judgment. Plan and apply run the same checks on new hosts.
 Exits with 0 if it finds nothing, otherwise with 1.`,
 		Args: cobra.NoArgs,
 	}
-	return withObservation(cmd, noArtifacts, func(s *session, ob *observe.Observation, f form) error {
+	return withObservation(cmd, proxyModes, func(s *session, ob *observe.Observation, f form) error {
 		r := s.operation(apply.Operation{}).Preflight(ob).Run(cmd.Context(), true)
 		r.Findings = append(preflight.Blockers(ob), r.Findings...)
 		return f.findings(cmd, r.Text(), "hosts", r, r.OK())

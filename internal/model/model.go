@@ -169,6 +169,8 @@ type Host struct {
 	OldestKubelet    int         // the oldest minor version that its kubelet may keep for now; 0 if it must have the desired one
 	Unlisted         bool        // an unmanaged node or etcd member: no cluster file is known to have listed it
 
+	UnusableImage UnusableImage // desired state only
+
 	// KubeletServer is the server in an adopted kubelet's kubeconfig. For a kubelet that quorate installed, the server is part
 	// of its running state.
 	KubeletServer Known[string]

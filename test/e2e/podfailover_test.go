@@ -55,8 +55,8 @@ func testPodFailover(t *testing.T, c *cluster) {
 }
 
 // failsOver breaks an API server that has the pod's connections. Without the failover, they would end with an HTTP/2 timeout instead of
-// a reset, and a third of the new connections would fail until the server's lease expires.
-func failsOver(t *testing.T, pod *podclient.Pod, victim string, breaks func() error) {
+// a reset, and a third of the new connections would fail until the server's lease expires. It returns the time until the reset.
+func failsOver(t *testing.T, pod *podclient.Pod, victim string, breaks func() error) time.Duration {
 	t.Helper()
 	var clients podclient.Clients
 	defer func() { clients.Stop() }()
@@ -69,6 +69,7 @@ func failsOver(t *testing.T, pod *podclient.Pod, victim string, breaks func() er
 		}
 		return err
 	})
+	began := time.Now()
 	if err := breaks(); err != nil {
 		t.Fatal(err)
 	}
@@ -95,6 +96,7 @@ func failsOver(t *testing.T, pod *podclient.Pod, victim string, breaks func() er
 		}
 		return nil
 	})
+	return clients.Watch.Ended().At.Sub(began)
 }
 
 // connectOnce makes a request that does not need etcd on a new connection, and returns the host that responded.

@@ -214,6 +214,8 @@ var scenarios = []scenario{
 	{"kubeadm-rollback", inRelease, 300, outdatedKubeadm, outdatedKubeadm, testRollback, upgrading},
 	{"kubeadm-upgrade", inRelease, 420, outdatedKubeadm, nil, testUpgrade, upgrading},
 	{"kubeadm-upgrade-emulated", inRelease, 360, hosts(1, 0).kubeadm(), nil, testUpgradeEmulated, upgrading},
+	{"adopt-iptables", inRelease, 400, hosts(3, 1), nil, testAdoptedIPTables, adoption},
+	{"vm-adopt-ipvs", inRelease, 900, hosts(3, 0, "--vm", "1"), nil, testAdoptedIPVS, adoption},
 	{"iptables-pod-failover", inRelease, 90, hosts(3, 1).edited(iptablesMode).created(), nil, testPodFailover, balancing},
 	{"ipv6-pod-failover", inRelease, 90, hosts(3, 1, "--ip", "6").created(), nil, testPodFailover, balancing},
 	{"flannel-pod-failover", inRelease, 120, hosts(3, 1).then(withFlannel).created(), nil, testPodFailover, balancing},

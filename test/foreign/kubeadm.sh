@@ -22,6 +22,7 @@ $(awk -v v="$kubernetes" 'index(v, $1 ".") == 1 { print $2 "-0", "v" $6 }' "$her
 EOF
 for archive in $(printf '%s' "$store" | jq -r '.files[] | select(.present and .name == "images-kubeadm.tar") | .path'); do
 	tar -xOf "$archive" index.json | grep -qF "/etcd:$etcd_tag" || list=$(echo "$list" | grep -vF "$(basename "${archive%/*}")")
+	[ -z "${PROXY_MODE:-}" ] || grep -qaF /tmp/iptables-backend "$archive" || list=$(echo "$list" | grep -vF "$(basename "${archive%/*}")")
 done
 # All nodes share the configuration of the kubelet and kube-proxy, so it has the settings for containers if any node is one.
 machine='# ' ignored= slow=
@@ -111,7 +112,7 @@ ${machine}imageGCHighThresholdPercent: 100
 ---
 apiVersion: kubeproxy.config.k8s.io/v1alpha1
 kind: KubeProxyConfiguration
-mode: nftables
+mode: ${PROXY_MODE:-nftables}
 $gates
 ${machine}conntrack: {maxPerCore: 0}
 ${machine}oomScoreAdj: 0

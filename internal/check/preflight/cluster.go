@@ -71,6 +71,9 @@ func Blockers(ob *observe.Observation) (out finding.List) {
 		if what := h.Obstacle.Or(""); what != "" {
 			out = append(out, finding.Finding{Host: string(id), Check: "plan", Level: finding.Error, Problem: what})
 		}
+		if u := ob.Goal.Want.Hosts[id].UnusableImage; u.NeededBy(h) {
+			out = append(out, finding.Finding{Host: string(id), Check: "plan", Level: finding.Error, Problem: u.Problem, Fix: u.Fix})
+		}
 		if h.LeftOut != "" {
 			out = append(out, finding.Finding{Host: string(id), Check: "plan", Level: finding.Warning, Problem: h.LeftOut})
 		}
@@ -92,9 +95,10 @@ func (of Cluster) targets() (out []Target) {
 			EtcdQuota: component.EtcdQuota(to.Inputs), Lacks: ob.Have.Hosts[id].Packages.Or(model.Set[string]{}).List()}
 		if c.Roles.Node() && own && file.Spec.Network.ProxyMode == "nftables" {
 			if c.Nftables = true; slices.Contains(to.Images, to.Inputs.ImageKubeProxy) {
-				c.ImageNFT = of.ImageNFT
+				c.ImageNFT, c.ImageVersion = of.ImageNFT, ob.Goal.Artifacts.Versions.Kubernetes
 			}
 		}
+		c.IPVS = c.Roles.Node() && c.New && file.Spec.Network.ProxyMode == "ipvs"
 		if c.VRRP || lb.OnEveryHost() && to.Node.ControlPlane {
 			c.EndpointPort = strconv.Itoa(port)
 		}

@@ -42,6 +42,7 @@ type Host struct {
 
 	nameservers, runtimes, firewalls     []string
 	linked                               []string // the data directories that are symbolic links
+	noIPVS                               bool
 	bridge, installer, selinux, readonly string
 	noPluginDir                          bool   // the default volume plugin directory is missing and cannot be created
 	kernel, systemd, nft                 string // versions
@@ -89,6 +90,7 @@ func read(id model.HostID, a host.Reply) Host {
 	h := Host{Host: id, Reached: true, Hostname: a.Text("hostname"), Routes: strings.Fields(a.Text("route")),
 		Space:       disk.Parse(a.Text("space")),
 		nameservers: strings.Fields(a.Text("resolv")), runtimes: strings.Fields(a.Text("runtimes")),
+		noIPVS:    a.Text("ipvs") == "no",
 		firewalls: strings.Fields(a.Text("active")), bridge: a.Text("bridge"), installer: a.Text("installer"), selinux: a.Text("selinux"),
 		kernelRelease: a.Text("kernel"), noexec: a.Text("noexec"), fapolicyd: a.Text("fapolicyd") != "",
 		noPluginDir: a.Text("noplugindir") != "", linked: strings.Fields(a.Text("links")),

@@ -16,6 +16,7 @@ frame "link"; l=$(ip -o addr show 2>/dev/null | grep -F " $ADDRESS/" | head -n 1
 [ -z "$l" ] || echo "$l $(cat "/sys/class/net/$l/address" 2>/dev/null) $(cat "/sys/class/net/$l/mtu" 2>/dev/null)"
 frame "route"; case $ADDRESS in *:*) v=-6 ;; *) v=-4 ;; esac; ip -o $v route show default 2>/dev/null | sed -n 's/^default.* dev \([^ ]*\).*/\1/p'
 frame "resolv"; sed -n 's/^nameserver[[:blank:]]//p' "$RESOLV" 2>/dev/null
+frame "ipvs"; [ -e /proc/net/ip_vs ] || ! command -v modprobe >/dev/null || modprobe -qn ip_vs 2>/dev/null || echo no
 # Bridged packets must pass through netfilter, so br_netfilter must be loaded, built in or loadable.
 frame "bridge"; { [ -e /proc/sys/net/bridge/bridge-nf-call-iptables ] || modprobe -qn br_netfilter 2>/dev/null; } && echo yes || echo no
 frame "installer"; for c in apt-get dnf; do command -v $c; done 2>/dev/null

@@ -29,7 +29,9 @@ type Target struct {
 	Lacks                  []string // missing commands that packages must provide
 	EtcdQuota              int64    // the quota of its etcd member's database, in bytes
 	Nftables               bool     // its kube-proxy will use nftables
-	ImageNFT               string   // the nft version in its kube-proxy image; "" if the host's nft is used, or one that suits all hosts
+	ImageNFT               string   // the nft version in its kube-proxy image, if that was built locally
+	ImageVersion           string   // that image's Kubernetes version; "" if the host's nft is used
+	IPVS                   bool     // it is new, and its kube-proxy will use IPVS
 	Images                 string   // the container runtime's image directory; "" for the layout's default
 	Ports                  []string // the ports on which the cluster's components listen
 	StateDirs              []string // the StateDirectory of each unit that quorate writes

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/finding"
 )
@@ -29,6 +30,10 @@ func versions(t Target, h Host) (out finding.List) {
 		out.Addf(finding.Warning, "systemd", "use a newer release of the distribution",
 			"systemd %s; quorate is untested with versions before 247", h.systemd)
 	}
+	if t.IPVS && h.noIPVS {
+		out.Addf(finding.Error, "ip_vs", "install the kernel's extra modules package, or boot a kernel that has it",
+			"the kernel has no ip_vs module, which kube-proxy needs for IPVS mode")
+	}
 	if !t.Nftables {
 		return out
 	}
@@ -42,10 +47,18 @@ func versions(t Target, h Host) (out finding.List) {
 		out.Addf(finding.Error, "nft", "use a newer release of the distribution, "+other,
 			"nft %s; kube-proxy needs 1.0.1 for nftables mode", h.nft)
 	case h.nft != "" && t.ImageNFT != "" && before(h.nft, otherSets) != before(t.ImageNFT, otherSets):
+		upstream := "the upstream image"
+		if fixed := release.NFTCrashFixedIn(t.ImageVersion); fixed != "" && !before(h.nft, otherSets) {
+			upstream += " of Kubernetes " + fixed + " or a later patch release"
+		}
 		out.Addf(finding.Error, "nft",
-			"use the upstream image (artifacts.source: upstream), or build it on a machine with the same OS release as the hosts",
+			"use "+upstream+" (artifacts.source: upstream), or build it on a machine with the same OS release as the hosts",
 			"nft %s, but the kube-proxy image has %s from the machine that built it: nft before 1.1.3 crashes on sets written by later versions",
 			h.nft, t.ImageNFT)
+	case h.nft != "" && !before(h.nft, otherSets) && t.ImageNFT == "" && release.NFTCrashFixedIn(t.ImageVersion) != "":
+		out.Addf(finding.Warning, "nft", "use Kubernetes "+release.NFTCrashFixedIn(t.ImageVersion)+" or a later patch release, "+other,
+			"nft %s writes sets that crash the nft in the upstream kube-proxy image of %s, so Services may fail on this node",
+			h.nft, t.ImageVersion)
 	}
 	return out
 }

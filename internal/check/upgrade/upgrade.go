@@ -52,6 +52,9 @@ type Sources struct {
 	On    func(model.HostID) host.Host // returns nil for a host that is not connected
 	Place func(path string) string     // returns the file and line of a key in the cluster file
 
+	// ProxyImage describes the kube-proxy image of a version if quorate's copy is known not to work. It may be nil.
+	ProxyImage func(ctx context.Context, of release.Target) model.UnusableImage
+
 	DryRunEviction func(ctx context.Context, on model.HostID, p kubeapi.Pod) (kubeapi.Refusal, error)
 }
 
@@ -84,6 +87,7 @@ func run(ctx context.Context, ob *observe.Observation, to release.Target, from S
 	l.hostSettings()
 	l.prerequisites()
 	l.warnIfFailed("runtimes", l.runtimes(ctx))
+	l.proxyImages(ctx)
 	l.overrides()
 	l.health()
 	l.members(ctx)

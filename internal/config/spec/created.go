@@ -32,8 +32,4 @@ func validateCreated(r *report, c *Cluster) {
 	}
 	validateRepository(r, c)
 	validateEmulation(r, c)
-	if r.origins.Kubeadm() && s.Network.ProxyMode != "nftables" && s.Artifacts.Source != "upstream" && s.ImageRepository == "" {
-		r.bad("spec.network.proxyMode", "nftables, or artifacts.source: upstream, or an imageRepository",
-			"a kube-proxy image built from Go modules lacks the binaries for %s", shown(s.Network.ProxyMode))
-	}
 }

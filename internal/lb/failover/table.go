@@ -76,6 +76,9 @@ func writeTable(service netip.AddrPort, r routes) error {
 	}
 	chain("reset_pods", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, -150, pods)
 	chain("reset_output", nftables.ChainTypeFilter, nftables.ChainHookOutput, -10, translatedTo(r.failed, current, reject))
+	// IPVS changes a connection's reply address without marking it as translated, so the previous chain misses its connections.
+	chain("reset_ipvs", nftables.ChainTypeFilter, nftables.ChainHookOutput, -150,
+		trackedTo(service, r.failed, current, append(translated(false), reject)...))
 	chain("untracked", nftables.ChainTypeFilter, nftables.ChainHookOutput, *nftables.ChainPriorityRaw, [][]expr.Any{untrackProbes(service)})
 	return c.Flush()
 }
@@ -134,18 +137,27 @@ func redirects(service netip.AddrPort, ready []netip.AddrPort, current *nftables
 // do not match.
 func translatedTo(servers []netip.AddrPort, current *nftables.Set, action expr.Any) (rules [][]expr.Any) {
 	for _, at := range servers {
-		rules = append(rules, append(to(at, current), &expr.Ct{Register: 1, Key: expr.CtKeySTATUS},
-			&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: binary.NativeEndian.AppendUint32(nil, dstNAT), Xor: make([]byte, 4)},
-			&expr.Cmp{Register: 1, Op: expr.CmpOpNeq, Data: make([]byte, 4)}, action))
+		rules = append(rules, slices.Concat(to(at, current), translated(true), []expr.Any{action}))
 	}
 	return rules
 }
 
+// translated matches packets by whether a NAT rule has changed the destination of their connection.
+func translated(want bool) []expr.Any {
+	op := expr.CmpOpEq
+	if want {
+		op = expr.CmpOpNeq
+	}
+	return []expr.Any{&expr.Ct{Register: 1, Key: expr.CtKeySTATUS},
+		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: binary.NativeEndian.AppendUint32(nil, dstNAT), Xor: make([]byte, 4)},
+		&expr.Cmp{Register: 1, Op: op, Data: make([]byte, 4)}}
+}
+
 // trackedTo applies an action to untranslated packets to the Service whose connection goes to one of these servers.
-func trackedTo(service netip.AddrPort, servers []netip.AddrPort, current *nftables.Set, action expr.Any) (rules [][]expr.Any) {
+func trackedTo(service netip.AddrPort, servers []netip.AddrPort, current *nftables.Set, action ...expr.Any) (rules [][]expr.Any) {
 	for _, at := range servers {
-		rules = append(rules, append(to(service, current),
-			&expr.Ct{Register: 1, Key: expr.CtKeySRC, Direction: replyDirection}, is(at.Addr().AsSlice()), action))
+		rules = append(rules, slices.Concat(to(service, current),
+			[]expr.Any{&expr.Ct{Register: 1, Key: expr.CtKeySRC, Direction: replyDirection}, is(at.Addr().AsSlice())}, action))
 	}
 	return rules
 }

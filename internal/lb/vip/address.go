@@ -59,13 +59,19 @@ func removeAddresses(all []netip.Prefix) (there []netip.Prefix, err error) {
 	return there, errors.Join(failed...)
 }
 
-// find locates addresses on all interfaces, whatever their prefix length.
+// find locates addresses on all interfaces, whatever their prefix length. It skips the one on which kube-proxy, in IPVS mode, puts the
+// external addresses of Services on every node.
 func find(all []netip.Prefix) ([]netlink.Addr, error) {
 	if len(all) == 0 {
 		return nil, nil
 	}
 	there, err := list(0, family(all[0].Addr()))
-	return lists.Where(there, func(a netlink.Addr) bool { return among(all, address(a.IP)) }), err
+	return lists.Where(there, func(a netlink.Addr) bool { return among(all, address(a.IP)) && !ofKubeProxy(a) }), err
+}
+
+func ofKubeProxy(a netlink.Addr) bool {
+	link, err := netlink.LinkByIndex(a.LinkIndex)
+	return err == nil && link.Attrs().Name == "kube-ipvs0"
 }
 
 // onlyAddress reports whether an interface has no other address of the family. One of these is then the host's own, and removing

@@ -4,7 +4,7 @@ BINARIES='kube-apiserver kube-controller-manager kube-scheduler kubelet kube-pro
 frame "arch"; uname -m
 frame "hostname"; cat /proc/sys/kernel/hostname
 frame "os"; sed -n 's/^PRETTY_NAME=//p' /etc/os-release
-frame "address"; ip -o addr show scope global 2>/dev/null
+frame "address"; ip -o addr show scope global 2>/dev/null | sed '/ kube-ipvs0 /d'
 frame "now"; date +%s
 frame "marker"; cat $AT_MARKER 2>/dev/null
 frame "hosts"; cat /etc/hosts 2>/dev/null

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/ops/fetch"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -56,6 +57,9 @@ func (o Operation) CheckUpgrade(ctx context.Context, ob *observe.Observation, v 
 
 func (o Operation) sources(ob *observe.Observation) upgrade.Sources {
 	return upgrade.Sources{
+		ProxyImage: func(ctx context.Context, of release.Target) model.UnusableImage {
+			return fetch.Fetcher{File: ob.Goal.File.At(of)}.UnusableProxyImage(ctx)
+		},
 		DryRunEviction: func(ctx context.Context, on model.HostID, p kubeapi.Pod) (kubeapi.Refusal, error) {
 			c, err := o.Engine.APIOn(ctx, ob, on)
 			if err != nil {

@@ -54,7 +54,7 @@ func (b builder) build(file *spec.Cluster, n artifact.Needed, own []string) (err
 // singleImages splits the image set for a cluster whose nodes get their images individually.
 func (b builder) singleImages(file *spec.Cluster, n artifact.Needed) error {
 	refs, err := goal.SingleImages(file, b.v, n.Images)
-	if err == nil && slices.Contains(n.Images, "kube-proxy") && (len(refs) > 0 || !release.Recent.In(b.v.Kubernetes)) {
+	if err == nil && slices.Contains(n.Images, "kube-proxy") {
 		b.ProxyModes, err = b.store.ProxyModes(b.Images)
 	}
 	if err != nil || len(refs) == 0 {

@@ -57,5 +57,5 @@ func (f Fetcher) Names(ctx context.Context, unavailable func(what string, err er
 	if err = f.ownFiles(ctx, &a); err != nil && !errors.As(err, new(InputError)) {
 		err = unavailable("the network plugin", err)
 	}
-	return a, err
+	return f.WithProxyModes(ctx, a), err
 }

@@ -51,6 +51,7 @@ func (e *Engine) Targets(ctx context.Context, ob *observe.Observation,
 		}
 		if s.Target, s.Last, s.held = at, ends && before == 0, ends && before != 0; !s.Last {
 			s.File = last.File.At(at)
+			s.Artifacts.AMD64.ProxyModes, s.Artifacts.ARM64.ProxyModes = nil, nil // they are those of the last version
 			if s.Artifacts.Versions, err = artifact.Resolve(at.Kubernetes, s.File.Spec.Artifacts.Versions); err != nil {
 				return nil, nil, err
 			}

@@ -39,7 +39,7 @@ type Built struct {
 	WorkerImages, AheadImages, PluginImages artifact.File
 	// Single holds individual images, keyed by their name in the cluster. If there are any, nodes import these instead of whole sets.
 	Single map[string]artifact.File
-	// ProxyModes are the modes that the kube-proxy image in Single supports; nil for all.
+	// ProxyModes are the modes that the kube-proxy image supports; nil for all, or if that is not known yet.
 	ProxyModes []string
 	// FallbackEtcdutl fetches release.FallbackEtcdutl. Only its host can tell whether an adopted etcd unit needs that.
 	FallbackEtcdutl func() ([]artifact.File, error)

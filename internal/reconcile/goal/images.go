@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 )
 
@@ -74,5 +75,26 @@ func (g *Goal) imageSource(h *Host) string {
 	if !g.File.Spec.Adopted.OwnImages() || len(h.Images) == 0 {
 		return ""
 	}
+	if u := h.UnusableProxyImage(); slices.Contains(h.Images, u.Name) {
+		return "quorate uploads any that the node cannot pull, except for kube-proxy: " + u.Problem
+	}
 	return "quorate uploads any that the node cannot pull, under the same name"
+}
+
+// UnusableProxyImage describes the host's kube-proxy image if quorate's copy does not support the cluster's proxy mode.
+func (h *Host) UnusableProxyImage() model.UnusableImage {
+	return h.Built.UnusableProxyImage(h.Inputs.ImageKubeProxy, h.Inputs.Spec.Network.ProxyMode)
+}
+
+// UnusableProxyImage describes the kube-proxy image, under the given name, if it does not support a proxy mode.
+func (b Built) UnusableProxyImage(name, mode string) model.UnusableImage {
+	if b.ProxyModes == nil || slices.Contains(b.ProxyModes, mode) {
+		return model.UnusableImage{}
+	}
+	packages := "iptables and conntrack"
+	if mode == "ipvs" {
+		packages = "iptables, conntrack, ipset and kmod"
+	}
+	return model.UnusableImage{Name: name, Problem: "quorate's copy of " + name + " lacks the programs for the proxy mode " + mode,
+		Fix: "set spec.artifacts.source: upstream; or install " + packages + " on the machine that builds the images, and build them again"}
 }

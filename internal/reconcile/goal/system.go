@@ -238,6 +238,9 @@ func (h *Host) packages(at layout.Layout) []Need {
 	if node { // the kubelet and the portmap plugin need iptables
 		out = append(out, Need{"iptables", "iptables", "iptables-nft"}, Need{"modprobe", "kmod", "kmod"})
 	}
+	if of := h.Inputs.Spec; node && of.Network.ProxyMode == "ipvs" && of.Kubernetes.Flavour != spec.FlavourKubeadm { // a pod has its own
+		out = append(out, Need{"ipset", "ipset", "ipset"})
+	}
 	if h.Inputs.PackagedRuntime {
 		out = append(out, Need{layout.PackagedContainerd, "containerd", "containerd"})
 	}

@@ -3,7 +3,7 @@
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 frame "arch"; uname -m
 frame "hostname"; cat /proc/sys/kernel/hostname
-frame "address"; ip -o addr show scope global 2>/dev/null
+frame "address"; ip -o addr show scope global 2>/dev/null | sed '/ kube-ipvs0 /d'
 frame "now"; date +%s
 # One line per unit: component, PID, unit, binary, and arguments in base64. Further processes, such as nginx workers, are skipped.
 seen=

@@ -42,7 +42,7 @@ for u in $UNIT_ETCD $UNIT_API_SERVER $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $U
 	case " $PODS " in *" $u "*) echo "$f" ;; *) set -- "$@" "$f" ;; esac # it would run beside the static pod
 done
 [ $# = 0 ] || grep -L '^X-Quorate=' "$@" 2>/dev/null
-frame "address"; ip -o addr show 2>/dev/null
+frame "address"; ip -o addr show 2>/dev/null | sed '/ kube-ipvs0 /d' # it has the addresses of Services, on every node
 frame "near"; ip -o route show table all type unicast 2>/dev/null | grep -v -e ' via ' -e '^fe80:'
 frame "advertised" # interfaces that would lose their routers if the host forwarded IPv6
 case $SYSCTLS in *ipv6*) ip -o -6 route show proto ra 2>/dev/null | sed -n 's/.* via .* dev \([^ ]*\).*/\1/p' | sort -u | while read -r l; do

@@ -32,6 +32,9 @@ var cleanEtcdText string
 //go:embed cleanplugin.sh
 var cleanPluginText string
 
+//go:embed cleanipvs.sh
+var cleanIPVSText string
+
 //go:embed cleandirs.sh
 var cleanDirsText string
 
@@ -56,7 +59,7 @@ func cleanWith(part string) string {
 	for _, argv := range component.PodNetworkLeftovers() {
 		fmt.Fprintf(&b, "%s 2>/dev/null\n", strings.Join(argv, " "))
 	}
-	functions := service.Runtime + cleanDirsText + cleanOthersText + cleanPluginText + part
+	functions := service.Runtime + cleanDirsText + cleanOthersText + cleanPluginText + cleanIPVSText + part
 	return timer.Script + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", functions,
 		"@KUBE_VIP@", run.ReleaseKubeVIPScript, "@FENCE@\n", DropFenceUnit, "@DOCKERSHIM@", service.DockershimState).Replace(cleanText)
 }

@@ -246,6 +246,7 @@ plugin_links ${POD_CIDRS:-}
 chains iptables
 chains ip6tables
 plugin_sets
+clean_ipvs
 if [ -z "$found" ]; then
 	:
 @LEFTOVERS@

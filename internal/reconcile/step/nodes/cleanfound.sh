@@ -72,8 +72,5 @@ report_leftovers() {
 	report_cni
 	links=$(ip -o link show 2>/dev/null | sed -nE 's/^[0-9]+: (cni[0-9]+|flannel[.0-9]+|vxlan\.calico|tunl0|cilium_[a-z]+|weave|kube-bridge|kube-ipvs0|nodelocaldns)[@:].*/\1/p')
 	[ -z "$links" ] || echo "left the network interfaces" $links "(a restart of the host removes them)"
-	if [ -e /proc/net/ip_vs ] && [ "$(wc -l </proc/net/ip_vs)" -gt 3 ]; then
-		echo "left IPVS rules: if nothing else uses IPVS, ipvsadm --clear removes them"
-	fi
 	for f in /root/.kube/config /home/*/.kube/config; do [ ! -f "$f" ] || echo "left $f, which may still hold a credential for the cluster"; done
 }

@@ -87,6 +87,7 @@ n=$(grep -rls -e 'PRIVATE KEY-----' "${AT_ETCD_CA_CERT%/*}" | wc -l)
 
 for f in $AT_KUBERNETES $AT_ETCD_DATA /root/.kube/config /home/*/.kube/config; do [ ! -e "$f" ] || echo "left $f"; done
 ! systemctl is-active -q $UNIT_CONTAINERD.service || echo "left the container runtime and its running containers"
+! ip link show kube-ipvs0 >/dev/null 2>&1 || echo "left kube-ipvs0 with the addresses of Services, and IPVS rules (a restart of the host removes them)"
 nft delete table inet quorate_apiserver 2>/dev/null
 sync
 find "$AT_CONFIG" -mindepth 1 ! -path $AT_MARKER -delete 2>/dev/null

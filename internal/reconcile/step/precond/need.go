@@ -52,12 +52,18 @@ func (o Host) Reach(c model.Cluster) error {
 	if h.LeftOut != "" {
 		return plan.CauseError{Host: o.ID, What: h.LeftOut}
 	}
-	if what := refusedVersions(c, &h, o.Want); what != "" && c.IsCritical(o.ID) {
-		return Operator(what)
-	} else if what != "" {
-		return plan.CauseError{Host: o.ID, What: what}
+	if what := refusedVersions(c, &h, o.Want); what != "" {
+		return o.Refuse(c, what)
 	}
 	return nil
+}
+
+// Refuse returns the error for a problem that the operator must fix. On a worker, it does not block the other hosts.
+func (o Host) Refuse(c model.Cluster, what string) error {
+	if c.IsCritical(o.ID) {
+		return Operator(what)
+	}
+	return plan.CauseError{Host: o.ID, What: what}
 }
 
 // hasLeft reports whether the host is no longer in the file, and is neither an etcd member nor a node.

@@ -14,7 +14,7 @@ release_vip() {
 	for p in $(vip_pids); do
 		vip=$(vip_setting 'address|vip_address' '.+' '')
 		case $vip in *:*) ;; *[!0-9.]*) vip=$(getent ahosts "$vip" | awk '{ print $1; exit }') ;; esac
-		vip_held=$(ip -o addr show to "$vip" 2>/dev/null | awk '{ print $4, "dev", $2; exit }')
+		vip_held=$(ip -o addr show to "$vip" 2>/dev/null | awk '$2 != "kube-ipvs0" { print $4, "dev", $2; exit }')
 		[ -n "$vip" ] && [ -n "$vip_held" ] && kill -STOP "$p" || continue
 		# A candidate polls at up to 2.2 times the retry period: once to see the last renewal, and once after the lease has expired.
 		sleep $(($(vip_setting vip_leaseduration '[1-9][0-9]?' 15) + 5 * $(vip_setting vip_retryperiod '[1-9]' 2)))

@@ -36,9 +36,9 @@ func (s Images) importMissing(ctx context.Context, e remote.Env, h *goal.Host) e
 		if missing, err = s.tryPulls(ctx, e, h, missing); err != nil {
 			return err
 		}
-	} else if slices.Contains(missing, h.Inputs.ImageKubeProxy) && lacksProxyMode(h) {
-		return fmt.Errorf("quorate's copy of %s was built from source and does not support the proxy mode %s; pull the image on %s, or "+
-			"set spec.artifacts.source: upstream", h.Inputs.ImageKubeProxy, h.Inputs.Spec.Network.ProxyMode, s.ID)
+	}
+	if u := h.UnusableProxyImage(); slices.Contains(missing, u.Name) {
+		return fmt.Errorf("%s; pull the image on %s; or %s", u.Problem, s.ID, u.Fix)
 	}
 	if rest := lists.Without(missing, e.Goal.Artifacts.PluginImages); len(rest) < len(missing) { // a network plugin's come as one set
 		if err := s.imports(ctx, e, h, h.Built.PluginImages, lists.Without(missing, rest)...); err != nil {
@@ -65,10 +65,6 @@ func (s Images) importMissing(ctx context.Context, e remote.Env, h *goal.Host) e
 	return nil
 }
 
-func lacksProxyMode(h *goal.Host) bool {
-	return h.Built.ProxyModes != nil && !slices.Contains(h.Built.ProxyModes, h.Inputs.Spec.Network.ProxyMode)
-}
-
 // oneByOne imports images under the cluster's own names.
 func (s Images) oneByOne(ctx context.Context, e remote.Env, h *goal.Host, missing []string) error {
 	for _, image := range missing {
@@ -76,11 +72,7 @@ func (s Images) oneByOne(ctx context.Context, e remote.Env, h *goal.Host, missin
 		if !ok {
 			return fmt.Errorf("%s needs the image %s, which quorate did not prepare for this run; apply again", s.ID, image)
 		}
-		if mode := h.Inputs.Spec.Network.ProxyMode; s.Want.ImageSource != "" {
-			if image == h.Inputs.ImageKubeProxy && lacksProxyMode(h) {
-				return fmt.Errorf("%s could not pull %s, and quorate's copy was built from source and does not support the proxy mode %s; "+
-					"let the node pull the image, or set spec.artifacts.source: upstream", s.ID, image, mode)
-			}
+		if s.Want.ImageSource != "" {
 			e.Say("%s: importing quorate's copy of %s", s.ID, image)
 		}
 		if err := s.imports(ctx, e, h, f, image); err != nil {

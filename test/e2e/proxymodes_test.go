@@ -1,0 +1,102 @@
+//go:build lab
+
+package e2e
+
+import (
+	"encoding/json"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
+	"quorate.dev/quorate/test/podclient"
+)
+
+const podFailoverTarget = 3 * time.Second
+
+// testAdoptedIPTables grows, breaks and shrinks a kubeadm cluster in iptables mode. w1 and cp3 use the legacy backend.
+func testAdoptedIPTables(t *testing.T, c *cluster) {
+	for _, h := range []string{"w1", "cp3"} {
+		c.on(t, h, `update-alternatives --set iptables /usr/sbin/iptables-legacy
+update-alternatives --set ip6tables /usr/sbin/ip6tables-legacy`)
+	}
+	t.Setenv("PROXY_MODE", "iptables")
+	c.adopted(t, "", "cp1", "w1")
+	c.growsBehindBuiltin(t)
+	c.joins(t, "cp3", spec.RoleControlPlane)
+	c.probed(t)
+	c.networked(t, "cp1", "cp2", "cp3", "w1")
+	for _, h := range c.of("") {
+		c.awaitScript(t, h+" has the rules in its own backend", h, `iptables-save -t nat | grep -q KUBE-SVC-`)
+	}
+	c.endpoints(t, "w1", c.controlPlanes()...)
+	pod := c.clientPod(t, "w1")
+	took := failsOver(t, pod, "cp3", func() error { return c.Cut(t.Context(), "cp3") })
+	c.measured(t, "a pod's failover", took, podFailoverTarget)
+	c.heal(t, "cp3")
+	c.byHand(t, "-n", "kube-system", "delete", "pod", podclient.Manifest("", "").Name)
+	c.settles(t)
+	testDrill(t, c)
+
+	c.leaves(t, "w1")
+	c.converge(t)
+	c.hasNone(t, "w1", `{ iptables-legacy-save; iptables-nft-save; } | sed -n /KUBE-/p`)
+}
+
+// testAdoptedIPVS adds a worker to a kubeadm cluster in IPVS mode, and removes it. That worker is cp1, because the lab's first host is the
+// virtual machine.
+func testAdoptedIPVS(t *testing.T, c *cluster) {
+	const worker = "cp1"
+	kubectl := func(args ...string) string {
+		return c.on(t, "cp2", `kubectl --kubeconfig=/etc/kubernetes/admin.conf "$@"`, args...)
+	}
+	c.foreign(t, "kubeadm.sh", "cp2")
+	ipvsOnFirstHost(kubectl)
+	c.useFile(t, "cluster.yaml", run(t, c.dir, "adopt", "--host", "root@"+c.address(t, "cp2"), "--ssh-key", c.KeyFile,
+		"--ssh-known-hosts", c.Known, "--name", "prod").want(t, 0).says(t, "proxyMode: ipvs").out)
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.ControlPlaneEndpoint, f.Spec.LoadBalancer = c.inventory.Spec.ControlPlaneEndpoint, spec.LoadBalancer{Kind: spec.BuiltinBalancer}
+	})
+	c.joins(t, "cp3", spec.RoleControlPlane)
+	c.joins(t, worker, spec.RoleWorker)
+	c.apply(t, "--ignore-host-checks", "ip_vs").want(t, 0)
+	c.networked(t, "cp2", "cp3", worker)
+	kubectl("patch", "deployment", "web", "-p", `{"spec": {"replicas": 1, "template": {"spec": {"nodeName": "cp1"}}}}`)
+	kubectl("rollout", "status", "deployment/web", "--timeout=300s")
+	c.awaitOutput(t, "IPVS has both API servers", "2", worker, `grep -c ':192B ' /proc/net/ip_vs`)
+	c.settles(t)
+
+	c.on(t, worker, string(testenv.ReadFile(t, "testdata/watches.sh")), kubectl("-n", "kube-system", "create", "token", "kube-proxy"))
+	// The machine's clock is read first, so the measured times are slightly too long.
+	began := testenv.Must(strconv.Atoi(c.on(t, worker, `date +%s%3N`)))
+	c.on(t, "cp3", `kill -STOP $(pidof kube-apiserver)`)
+	time.Sleep(5 * time.Second) // a login would slow the machine down
+	for _, network := range []string{"/proc/1/ns/net", "/run/netns"} {
+		const reset = `grep -m 1 "^$1.*reset by peer" /run/watches || { cat /run/watches; false; }`
+		c.awaitScript(t, "a watch from "+network+" is reset", worker, reset, network)
+		ended := testenv.Must(strconv.Atoi(strings.Fields(c.on(t, worker, reset, network))[1]))
+		c.measured(t, "the failover from "+network, time.Duration(ended-began)*time.Millisecond, podFailoverTarget)
+	}
+	c.on(t, worker, `ls /proc/1/ns/net /run/netns/cni-* |
+xargs -I @ nsenter --net=@ curl --fail-early -fsSk -m 10 --http1.1 -H 'Connection: close' 'https://10.96.0.1/version?[1-4]'`)
+	c.on(t, "cp3", `kill -CONT $(pidof kube-apiserver)`)
+	kubectl("delete", "deployment", "web")
+	c.settles(t)
+
+	c.leaves(t, worker)
+	c.apply(t).want(t, 0).says(t, "IPVS rules")
+	c.hasNone(t, worker, `{ ip -o link; iptables-save; } | sed -n '/kube-ipvs0/p; /KUBE-/p'`)
+}
+
+// ipvsOnFirstHost puts the cluster in IPVS mode. The containers cp2 and cp3 keep their mode, because their kernel may lack IPVS.
+func ipvsOnFirstHost(kubectl func(...string) string) {
+	before := kubectl("-n", "kube-system", "get", "configmap", "kube-proxy", "-o", `jsonpath={.data.config\.conf}`)
+	ipvs := strings.Replace(before, "mode: nftables", "mode: ipvs", 1)
+	patch := map[string]map[string]string{"data": {"config.conf": ipvs, "cp1": ipvs, "cp2": before, "cp3": before}}
+	kubectl("-n", "kube-system", "patch", "configmap", "kube-proxy", "-p", string(testenv.Must(json.Marshal(patch))))
+	kubectl("-n", "kube-system", "patch", "daemonset", "kube-proxy", "--type=json", "-p",
+		`[{"op": "replace", "path": "/spec/template/spec/containers/0/command/1", "value": "--config=/var/lib/kube-proxy/$(NODE_NAME)"}]`)
+	kubectl("-n", "kube-system", "rollout", "status", "daemonset/kube-proxy", "--timeout=180s")
+}
