@@ -33,6 +33,7 @@ var osPaths = []string{
 	"/etc/crontab", "/etc/cron.d", "/etc/cron.hourly", "/etc/cron.daily", "/etc/cron.weekly", "/etc/cron.monthly", "/var/spool/cron",
 	"/etc/nginx", "/etc/haproxy", "/etc/keepalived", // distribution defaults
 	"/etc/apt", "/etc/dnf", "/etc/yum.repos.d", "/usr/share/keyrings",
+	"/usr/local/share/ca-certificates", "/etc/pki/ca-trust", "/etc/pki/trust", // trust stores
 	"/run/netns", "/run/systemd",
 	"/var/lib/docker",                    // Docker may share the container runtime
 	"/var/run/cri-dockerd.sock",          // another runtime

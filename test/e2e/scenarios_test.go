@@ -192,6 +192,8 @@ var scenarios = []scenario{
 	{"adopt-reset-control-plane", inRelease, 120, adoptedKubeadm, nil, testResetControlPlane, adoption},
 	{"adopt-reset-one-of-three", inRelease, 240, hosts(3, 0), nil, testResetOneOfThree, adoption},
 	{"units-styles", inRelease, 150, hosts(3, 1), nil, testUnitsStyles, handWritten},
+	{"adopt-pulls", inRelease, 200, hosts(1, 1), nil, testAdoptPulls, adoption},
+	{"image-pulls", inRelease, 150, hosts(1, 0), nil, testImagePulls, artifacts},
 	{"adopt-styles", inRelease, 120, byKubeadm, nil, testAdoptStyles, adoption},
 	{"units-named-by-address", inRelease, 120, hosts(1, 2), nil, testUnitsNamedByAddress, handWritten},
 	{"adopt-hand-tuned", inRelease, 200, byKubeadm, nil, testAdoptHandTuned, adoption},

@@ -33,6 +33,7 @@ const (
 	Emulation       Feature = "`upgrade.emulate`"
 	Hardening       Feature = "any `security` other than `privileged`" // takes the value
 	Patches         Feature = "`patchesFolder`"
+	ImagePulls      Feature = "`imagePulls`"
 	EtcdOnlyMember  Feature = "an etcd-only member in a stacked topology"
 	ScheduledBackup Feature = "`keep.backup`, `keep.history` and `keep.snapshots.s3`"
 	Components      Feature = "`components`"
@@ -82,6 +83,7 @@ var Table = []Kind{
 		BridgeNetwork:  "the pod network of an adopted cluster cannot be changed",
 		NetworkPlugin:  "%s can only be installed on IPv4 clusters that quorate created",
 		Emulation:      "quorate does not support version emulation for adopted clusters",
+		ImagePulls:     "the nodes of an adopted cluster keep their image pull settings, and new nodes copy them",
 		EtcdOnlyMember: "an adopted cluster cannot have an etcd-only member yet",
 	}},
 	{"Adopted from kubeadm", model.Origins.AdoptedKubeadm, map[Feature]string{

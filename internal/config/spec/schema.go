@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-//go:embed types.go backup.go balancer.go drills.go families.go keep.go versions.go
+//go:embed types.go backup.go balancer.go drills.go families.go keep.go pulls.go versions.go
 var sources embed.FS // their comments are the schema's descriptions
 
 // Schema is the JSON Schema of the cluster file, for editors. It is generated

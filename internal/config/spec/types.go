@@ -58,6 +58,8 @@ type Spec struct {
 	// A registry from which hosts pull all images that quorate would otherwise upload, such as registry.example.com/k8s.
 	// Images must be directly under that path: coredns:v1.14.2, etcd:3.6.8-0.
 	ImageRepository string `json:"imageRepository,omitempty"`
+	// Registry mirrors and an HTTP proxy for the nodes' image pulls, in a cluster that quorate created.
+	ImagePulls *ImagePulls `json:"imagePulls,omitempty"`
 	// The parts of the cluster that were set up outside quorate and keep their existing configuration. Written by quorate
 	// adopt.
 	Adopted *Adopted `json:"adopted,omitempty"`

@@ -57,6 +57,7 @@ func validate(r *report, c *Cluster) {
 	default:
 		validateAdoptedUnits(r, c)
 	}
+	validateImagePulls(r, c.Spec)
 	validateKeep(r, c)
 	validateDrills(r, c)
 }

@@ -1,4 +1,4 @@
-// Package containerd parses the registry settings in containerd's configuration files.
+// Package containerd parses and converts the registry settings in containerd's configuration files.
 package containerd
 
 import (
@@ -19,11 +19,15 @@ type Registries struct {
 	Names   []string            // the registries whose settings differ from the defaults
 	Mirrors map[string][]string // endpoints by registry
 	Dirs    []string            // the hosts directories in config_path
+
+	tls, logins map[string]any // by host
+	headers     map[string]any
 }
 
 // ReadRegistries reads a configuration. read returns the contents of the files that match a pattern, by path. Invalid files are skipped.
 func ReadRegistries(config string, read func(pattern string) (map[string]string, error)) (Registries, error) {
 	r, patterns := Registries{Mirrors: map[string][]string{}}, []string{config}
+	r.tls, r.logins, r.headers = map[string]any{}, map[string]any{}, map[string]any{}
 	for i := 0; i < len(patterns); i++ {
 		files, err := read(patterns[i])
 		if err != nil {
@@ -45,6 +49,7 @@ func ReadRegistries(config string, read func(pattern string) (map[string]string,
 
 func (r *Registries) add(plugin map[string]any) {
 	registry := table(plugin["registry"])
+	r.addInline(registry)
 	for _, dirs := range texts(registry["config_path"], plugin["config_path"]) {
 		r.Dirs = lists.Add(r.Dirs, strings.FieldsFunc(dirs, func(c rune) bool { return c == ':' })...)
 	}
@@ -74,7 +79,7 @@ func customized(registry string, settings any) bool {
 	case bool:
 		return v
 	}
-	return true
+	return settings != nil
 }
 
 // Endpoints returns the hosts in a hosts.toml file, in order, followed by its server.

@@ -7,12 +7,16 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // checkRegistries reports the settings for image pulls that a node has and a new one would lack. The report merges equal findings.
 func (m *maker) checkRegistries(x Machine) {
-	if names := x.Seen.Registries; len(names) > 0 {
-		m.warn(x.Name, "quorate does not copy mirrors, TLS settings or credentials to new nodes, so image pulls can fail there",
+	lacks := func(name string) bool {
+		return slices.ContainsFunc(m.controlPlanes(), func(plane Machine) bool { return !slices.Contains(plane.Seen.Registries, name) })
+	}
+	if names := lists.Where(x.Seen.Registries, lacks); len(names) > 0 {
+		m.warn(x.Name, "new nodes get the settings of a control plane node, and not all of those have these, so image pulls can fail",
 			"before you add a host, put these settings in "+layout.Kubeadm().Containerd.Registries+" on it",
 			"containerd has registry settings for %s", strings.Join(names, ", "))
 	}

@@ -69,7 +69,8 @@ func TestRegistryFindings(t *testing.T) {
 		s := &f.Machines[i].Seen
 		s.Registries, s.HostsFile = []string{"docker.io", "hub.internal:5000"}, s.HostsFile+"10.0.0.11 hub.internal\n"
 	}
-	testenv.Contains(t, summary(t, f), "cp1, cp2, w1: containerd has registry settings for docker.io, hub.internal:5000\n",
+	worker(f).Registries = []string{"docker.io", "quay.io"}
+	testenv.Contains(t, summary(t, f), "w1: containerd has registry settings for quay.io\n",
 		"/etc/containerd/certs.d", "cp1, cp2, w1: /etc/hosts has a line for hub.internal,")
 }
 

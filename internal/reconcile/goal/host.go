@@ -20,7 +20,7 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 		in.Layout.Commands = in.Layout.OptCommands
 	}
 	of, _ := g.File.Host(n.Name)
-	in.OwnRuntime = of.CRISocket != ""
+	in.OwnRuntime, in.RuntimeDropIns = of.CRISocket != "", seen.RuntimeDropIns
 	in.Layout, _ = in.Layout.WithRuntime(of.CRISocket)
 	for _, v := range component.MadeByKubeadm { // dedicated etcd hosts have no kubelet, so their members are units
 		in.Pods[v] = g.Layout.Origins[v].Pod() && component.Table[v].On(in) && (n.ControlPlane || n.Worker)

@@ -14,6 +14,8 @@ type HostTraits struct {
 	OldHost    bool // it is of CentOS 7's age
 	// Docker means that its container runtime is Docker's unit, and PackagedRuntime that quorate runs its distribution's containerd.
 	Docker, PackagedRuntime bool
+	// RuntimeDropIns is the checksum of containerd's drop-ins, or "".
+	RuntimeDropIns string
 	// ReadOnlyUsr means that nothing can be written below /usr.
 	ReadOnlyUsr bool
 	// KubeletRoot is the root directory of a kubelet that has joined the cluster, or "".

@@ -47,7 +47,7 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 		n := nodes[model.HostID(h.Name)]
 		s.NodePodCIDR, s.NodeSince, s.Near, s.SELinux, s.OldHost = n.PodCIDR, n.Since, f.Near, f.SELinux, f.OldHost()
 		s.APIServer, s.Etcd, s.Brought = f.Services[model.APIServer].Version, f.Services[model.Etcd].Version, f.Brought
-		s.Docker, s.PackagedRuntime = f.DockerUnit, f.Containerd.Used
+		s.Docker, s.PackagedRuntime, s.RuntimeDropIns = f.DockerUnit, f.Containerd.Used, f.RuntimeDropIns
 		s.EtcdCluster, s.ElectionTimeout = current(f, past), f.EtcdFlags.One("election-timeout")
 		s.EndpointAt, s.NamesLoopback = f.EndpointAt, topology.Resolve(f.HostsBlock, file.EndpointHost()) == layout.Loopback
 		s.Listed, s.APIOffLoopback = topology.Names(f.HostsBlock), apiOffLoopback(at, f, address, anyBound)

@@ -73,6 +73,8 @@ type Inputs struct {
 	CADigest string
 	// CARotated means that its key file of the Kubernetes CA has been through a rotation, and TwoCAs that one is under way.
 	CARotated, TwoCAs bool
+	// RuntimeDropIns is the checksum of containerd's drop-ins, or "" if there are none.
+	RuntimeDropIns string
 	// OwnRuntime is true if the host already had a container runtime, which quorate leaves alone.
 	OwnRuntime bool
 	// PackagedRuntime is true if quorate runs the distribution's containerd, because its own was too new for the node's first kubelet.

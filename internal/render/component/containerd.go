@@ -2,6 +2,7 @@ package component
 
 import (
 	"fmt"
+	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
@@ -87,6 +88,10 @@ func containerdSettings(in Inputs) (binary, config string, lines []string) {
 		plugins += "', '" + shared
 	}
 	config = fmt.Sprintf(containerdConfig, at.Socket, in.ImagePause, plugins, l.CNI.Conf, l.Bin, at.Root, at.State, at.Registries)
+	if in.RuntimeDropIns != "" { // not for containerd 1, in which a drop-in replaces all settings of its plugin
+		imports := fmt.Sprintf("\nimports = ['%s/*.toml'] # checksum %s\nroot = ", at.DropIns(), in.RuntimeDropIns)
+		config = strings.Replace(config, "\nroot = ", imports, 1)
+	}
 	return l.Binary("containerd"), config, nil
 }
 
@@ -98,6 +103,11 @@ func Containerd(in Inputs) (service.Service, error) {
 	}
 	at, l := in.Layout.Containerd, in.Layout
 	binary, config, lines := containerdSettings(in)
+	file := host.File{Path: at.Config, Content: []byte(config)}
+	if in.RuntimeDropIns != "" { // the checksum may cover credentials
+		file.Mode = 0o600
+	}
+	files, proxy := pullSettings(in)
 	s := service.UnitService(l.Unit(model.Containerd), service.Unit{
 		Cluster:     in.Cluster,
 		Description: "containerd container runtime",
@@ -114,8 +124,8 @@ func Containerd(in Inputs) (service.Service, error) {
 			"LimitNPROC=infinity",
 			"LimitCORE=infinity",
 			"TasksMax=infinity",
-		}, lines...),
-	}, nil, service.File{File: host.File{Path: at.Config, Content: []byte(config)}})
+		}, append(lines, proxy...)...),
+	}, nil, append(files, service.File{File: file})...)
 	s.OOMScore = runtimeOOMScore
 	s.Verify = append(s.Verify, []string{binary, "--config", "{}" + at.Config, "config", "dump"})
 	return s, nil

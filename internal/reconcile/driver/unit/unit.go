@@ -13,8 +13,26 @@ import (
 
 // Apply writes the files of units. It then starts, restarts or reloads each as needed, without waiting for it.
 func Apply(ctx context.Context, e remote.Env, r change.Request) error {
-	return change.InOrder(ctx, e, r, change.InstallFiles, change.SetOverridesAside, shareAddresses, dropTunnel, change.RestartWithPods,
-		change.Start)
+	return change.InOrder(ctx, e, r, prunePullSettings, change.InstallFiles, change.SetOverridesAside, shareAddresses, dropTunnel,
+		change.RestartWithPods, change.Start)
+}
+
+//go:embed prunepulls.sh
+var prunePulls string
+
+// prunePullSettings removes the mirrors and the proxy that are no longer in the cluster file.
+func prunePullSettings(ctx context.Context, e remote.Env, r change.Request) error {
+	const v = model.Containerd
+	h := e.Goal.Host(e.ID())
+	if !slices.Contains(r.Set, v) || e.Goal.Layout.Origins.Adopted() || h.Inputs.OwnRuntime || e.Have.At(e.ID()).Components[v].Disk.Is("") {
+		return nil
+	}
+	var wanted []string
+	for _, f := range h.Services[v].Files {
+		wanted = append(wanted, f.Path)
+	}
+	_, err := remote.Sh(ctx, e, "remove outdated image pull settings", e.Goal.Layout.Script(prunePulls), wanted...)
+	return err
 }
 
 //go:embed sockets.sh

@@ -48,6 +48,7 @@ type Facts struct {
 	Dockershim       bool              // the kubelet uses Docker through its built-in dockershim
 	DockerUnit       bool              // Services therefore has Docker's unit as the container runtime
 	Containerd       ContainerdPackage
+	RuntimeDropIns   string // the checksum of containerd's drop-ins, or ""
 	Addresses        []string
 	Interfaces       map[string]string // interface names by address
 	Near             []netip.Prefix    // the directly connected networks

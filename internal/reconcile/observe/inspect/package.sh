@@ -16,3 +16,6 @@ elif [ -n "${OLD_KUBELET:-}" ] && [ ! -e $AT_KUBELET_CONF ]; then
 		timeout 3 apt-cache policy containerd | sed -n 's/^ *Candidate: /version /p'
 	fi 2>/dev/null
 fi
+# The checksum of containerd's drop-ins, whoever installed it.
+frame "containerd-drop-ins"
+for f in "$AT_CONTAINERD_DROP_INS"/*.toml; do [ ! -f "$f" ] || { cat "$AT_CONTAINERD_DROP_INS"/*.toml 2>/dev/null | cksum; break; }; done

@@ -29,6 +29,7 @@ func (f *Facts) readRuntime(frames map[string]string) {
 	p := service.Pairs(frames["containerd-package"], " ")
 	f.Containerd = ContainerdPackage{Used: p["used"] != "", Version: upstreamVersion.FindString(p["version"]), Edited: p["edited"] != "",
 		Docker: p["docker"] != ""}
+	f.RuntimeDropIns, _, _ = strings.Cut(strings.TrimSpace(frames["containerd-drop-ins"]), " ")
 	if f.Dockershim = strings.TrimSpace(frames["dockershim"]) != ""; !f.Dockershim {
 		return
 	}

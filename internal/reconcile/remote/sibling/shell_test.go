@@ -8,5 +8,5 @@ import (
 )
 
 func TestShellcheck(t *testing.T) {
-	shelltest.Check(t, layout.Systemd().Script(binariesScript))
+	shelltest.Check(t, layout.Systemd().Script(binariesScript), layout.Systemd().Script(pullsScript))
 }

@@ -106,7 +106,8 @@ func neededPaths(e remote.Env, v model.Component, u edit.Unit) []string {
 	case model.Etcd, model.APIServer: // the host uses these to query them
 		out = append(out, at.PKI.EtcdClient.Cert, at.PKI.EtcdClient.Key, at.PKI.APIClient.Cert, at.PKI.APIClient.Key)
 	case model.Containerd:
-		out = append(out, at.Containerd.Config, backup.WithFiles+at.Containerd.Registries, backup.WithFiles+at.CNI.Conf, at.Own.Crictl)
+		out = append(out, at.Containerd.Config, backup.WithFiles+at.Containerd.Registries, backup.WithFiles+at.CNI.Conf, at.Own.Crictl,
+			backup.WithFiles+at.Containerd.DropIns())
 	case model.Kubelet:
 		if at.OnDocker() { // dockershim calls the CNI plugins
 			out = append(out, backup.WithFiles+at.CNI.Conf)

@@ -41,6 +41,9 @@ var cleanDirsText string
 //go:embed cleanothers.sh
 var cleanOthersText string
 
+//go:embed cleanpulls.sh
+var cleanPullsText string
+
 //go:embed cleanunits.sh
 var cleanUnitsText string
 
@@ -50,7 +53,7 @@ const cleanUnit = "clean"
 func cleanOwn() string     { return "found=\n" + cleanWith("") }
 func cleanAdopted() string { return "found=yes\n" + cleanWith(cleanAdoptedText) }
 func cleanUnits() string {
-	return timer.Script + cleanOthersText + strings.Replace(cleanUnitsText, "@FENCE@\n", DropFenceUnit, 1)
+	return timer.Script + cleanOthersText + cleanPullsText + strings.Replace(cleanUnitsText, "@FENCE@\n", DropFenceUnit, 1)
 }
 
 // cleanWith returns clean.sh with an extra part, and with the commands that remove the pod network's state from the kernel.
@@ -59,7 +62,7 @@ func cleanWith(part string) string {
 	for _, argv := range component.PodNetworkLeftovers() {
 		fmt.Fprintf(&b, "%s 2>/dev/null\n", strings.Join(argv, " "))
 	}
-	functions := service.Runtime + cleanDirsText + cleanOthersText + cleanPluginText + cleanIPVSText + part
+	functions := service.Runtime + cleanDirsText + cleanOthersText + cleanPluginText + cleanIPVSText + cleanPullsText + part
 	return timer.Script + strings.NewReplacer("@LEFTOVERS@\n", b.String(), "@FOUND@\n", functions,
 		"@KUBE_VIP@", run.ReleaseKubeVIPScript, "@FENCE@\n", DropFenceUnit, "@DOCKERSHIM@", service.DockershimState).Replace(cleanText)
 }

@@ -276,6 +276,7 @@ back_up $AT_ETCD_LOG/*.wal
 back_up_etcd_unit
 plugin_files
 remove_copies
+remove_pull_settings
 rm -rf $AT_ETCD_DATA/.quorate-new $AT_ETCD_DATA/.quorate-recovery-* $AT_RESTORE
 remove_if_empty $AT_ETCD_DATA
 

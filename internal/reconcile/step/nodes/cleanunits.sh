@@ -75,6 +75,7 @@ for u in $UNIT_CONTROLLER_MANAGER $UNIT_SCHEDULER $UNIT_API_SERVER $UNIT_KUBELET
 	back_up "$AT_UNITS/$u.service" "$AT_UNITS/$u.service.d"
 done
 back_up_others $AT_CONFIG
+remove_pull_settings
 rm -f $AT_NAMES_HOOK $AT_NAMES_UNIT
 @FENCE@
 rm -rf $AT_VERSIONS $AT_STORE # binaries that upgrades have installed

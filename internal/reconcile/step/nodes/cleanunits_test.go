@@ -24,6 +24,7 @@ func TestCleanUnits(t *testing.T) {
 	at.Own.Kept, at.Own.Config, at.Own.Marker = dir+"/kept", dir+"/quorate", dir+"/quorate/cluster"
 	at.Kubernetes, at.PKI.Dir, at.UnitDir = dir+"/kubernetes", dir+"/kubernetes/cert", dir+"/units"
 	at.Etcd.Data, at.Etcd.Log, at.Kubelet.Kubeconfig = dir+"/etcd/data", dir+"/etcd/wal", dir+"/kubernetes/kubelet.kubeconfig"
+	at.Containerd.Registries = dir + "/containerd/certs.d"
 	const pem = "-----BEGIN RSA PRIVATE KEY-----\n"
 	for path, text := range map[string]string{"quorate/cluster": "prod\n", "kubernetes/cert/ca-key.pem": pem + "ca",
 		"kubernetes/cert/ca.pem": "ca", "kubernetes/cert/kubernetes-key.pem": pem + "leaf", "kubernetes/audit-policy.yaml": "kind: Policy",

@@ -6,12 +6,13 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-func Rule(have *model.Host, at precond.Host, _ model.Cluster) (out []plan.Step) {
+func Rule(have *model.Host, at precond.Host, c model.Cluster) (out []plan.Step) {
 	if !have.Packages.Is(model.Set[string]{}) {
 		out = append(out, Packages{at, have.Packages.Or(model.Set[string]{})})
 	}
 	if !model.Same(have.System, at.Want.System) {
-		out = append(out, System{at, have.Origin, have.System.Why()})
+		joins := c.Origins.Adopted() && at.Want.Roles.Node() && have.Components[model.Kubelet].Disk.Is("")
+		out = append(out, System{at, have.Origin, have.System.Why(), joins})
 	}
 	if at.Want.Spares != "" && have.Spares != at.Want.Spares {
 		out = append(out, Spares{at})

@@ -23,10 +23,14 @@ type System struct {
 	precond.Host
 	origin model.Origin
 	wrong  string // which setting has drifted, if that is known
+	joins  bool   // it is a new node of an adopted cluster
 }
 
 func (s System) About() plan.About {
 	title, why := "apply system settings", cmp.Or(s.wrong, "kernel modules, sysctls, cluster host names")
+	if s.joins {
+		why += "; any image pull settings of a control plane node"
+	}
 	if s.origin.Found() {
 		title, why = "add the cluster's host names to "+goal.HostsPath, ""
 	}
@@ -84,6 +88,9 @@ func (s System) names(ctx context.Context, e remote.Env, h *goal.Host) error {
 // settings applies all system settings.
 func (s System) settings(ctx context.Context, e remote.Env, h *goal.Host) error {
 	carried, err := sibling.FilesToJoin(ctx, e, h)
+	if err == nil && s.joins {
+		err = sibling.CopyPullSettings(ctx, e, h)
+	}
 	if err != nil {
 		return err
 	}
