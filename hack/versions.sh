@@ -24,13 +24,15 @@ containerd=$(newest containerd $containerd)
 runc=$(tr -d v <"$(module "github.com/containerd/containerd/v2@v$containerd")/script/setup/runc-version")
 runc=$(newest runc "${runc%.*}" || newest runc 1 | tail -n 1)
 
-# A module proxy may list only some patches of Kubernetes. Each release also tags k8s.io/api.
+# A module proxy may list only some patches of Kubernetes. Each release also tags k8s.io/api; a later patch there gets a third column.
 tagged=$(patches kubernetes k8s.io/api 30 v | sed 's/ v0/ v1/')
 ended=$(grep -E '^(kubernetes v1\.[12][0-9]|etcd 3\.[34])\.' newest.txt) # hack/oldversions.sh covers these
 {
 	printf '# Written by make versions.\n%s\n' "$ended"
 	while read -r line; do
-		printf '%s\n' "$line" "$tagged" | grep -F "${line%.*}." | sort -V | tail -n 1
+		last=$(printf '%s\n' "$line" "$tagged" | grep -F "${line%.*}." | sort -V | tail -n 1)
+		[ "$last" = "$line" ] || line+=" ${last#* }"
+		echo "$line"
 	done <<<"$all" | sed -E "s/^(containerd $containerd|runc $runc)$/& recommended/"
 } >newest.txt
 

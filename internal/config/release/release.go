@@ -84,7 +84,8 @@ func Set(kubernetes string) map[string]string {
 	return nil
 }
 
-// Newest returns the newest known patch of a version's minor version, or "" if there is none.
+// Newest returns the newest known patch of a version's minor version, or "" if there is none. It ignores patches that are not available
+// as Go modules, because a machine without the upstream downloads could not get them.
 func Newest(component, version string) string {
 	for _, row := range rows(newest) {
 		if row[0] == component && Series(row[1]) == Series(version) {

@@ -63,3 +63,15 @@ func TestAdvice(t *testing.T) {
 		}
 	}
 }
+
+func TestPatchWithoutAModuleIsOnlyAdvised(t *testing.T) {
+	defer func(table string) { newest = table }(newest)
+	module, released := "v"+Latest()+".4", "v"+Latest()+".13"
+	newest = "kubernetes " + module + " " + released
+	if got := Newest("kubernetes", Latest()); got != module {
+		t.Errorf("quorate chooses %s, want %s", got, module)
+	}
+	if got := Advice("kubernetes", module); !strings.HasSuffix(got, released) {
+		t.Errorf("the advice does not name %s: %q", released, got)
+	}
+}
