@@ -25,7 +25,7 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 setup: ## install missing prerequisites for building, testing and labs (root, apt)
-	@hack/setup.sh
+	@hack/setup.sh $(SETUP_FOR)
 
 build: ## build bin/quorate and bin/quorate-lb
 	@GOGC=400 go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
@@ -60,6 +60,7 @@ test-all test-stale test-release stale-warning: export QUORATE_E2E_KUBERNETES ?=
 testsum:
 	@go build -o bin/ ./hack/testsum
 
+test: SETUP_FOR := quick
 test: setup artifacts testsum ## lint, unit tests and the quick scenarios; all set-up included
 	@$(TEST) $(UNIT) '$(E2E) -json -select quick'
 

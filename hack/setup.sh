@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs what building, testing and labs need and this machine lacks; with the
-# argument "demo", what the demo needs; with "prebuilt", the same without compilers.
+# argument "quick", what make test needs; with "demo", what the demo needs; with "prebuilt", the same without compilers.
 set -euo pipefail
 
 die() { echo "setup: $*" >&2; exit 1; }
@@ -43,7 +43,7 @@ pkg-config pkg-config
 /usr/lib/*/libseccomp.a libseccomp-dev
 /usr/lib/*/libc.a libc6-dev
 "
-[ -n "${1:-}" ] || needs+="
+[ "${1:-quick}" != quick ] || needs+="
 sshd openssh-server
 nginx nginx-light
 /usr/lib/nginx/modules/ngx_stream_module.so libnginx-mod-stream
@@ -65,14 +65,16 @@ zip zip
 promtool prometheus
 strace strace
 shellcheck shellcheck
-dnf dnf
-rpmbuild rpm
-createrepo_c createrepo-c
 chromium chromium
 qemu-aarch64-static qemu-user-static
 qemu-system-x86_64 qemu-system-x86
 qemu-img qemu-utils
 mke2fs e2fsprogs
+"
+[ -n "${1:-}" ] || needs+="
+dnf dnf
+rpmbuild rpm
+createrepo_c createrepo-c
 "
 export PATH=$PATH:/usr/sbin:/sbin
 missing=()

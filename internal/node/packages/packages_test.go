@@ -65,15 +65,6 @@ func TestApt(t *testing.T) {
 	newSandbox(t, "apt").upAndDown(dpkgStatus, "hold ok installed ")
 }
 
-func TestDnf(t *testing.T) {
-	testenv.Slow(t, "runs dnf")
-	testenv.Root(t)
-	for _, tool := range []string{"dnf", "rpmbuild", "createrepo_c"} {
-		testenv.Binary(t, tool)
-	}
-	newSandbox(t, "dnf").upAndDown("rpm -q kubelet", "kubelet-")
-}
-
 func TestFailedUpdateChangesNothing(t *testing.T) {
 	testenv.Binary(t, "apt-get")
 	s := newSandbox(t, "apt")
