@@ -23,6 +23,7 @@ import (
 	"quorate.dev/quorate/internal/client/traffic"
 	"quorate.dev/quorate/internal/lb/lint"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/ops/acceptance"
 	"quorate.dev/quorate/internal/ops/backup"
 	"quorate.dev/quorate/internal/ops/drill"
 	"quorate.dev/quorate/internal/ops/drill/rehearse"
@@ -93,7 +94,7 @@ func samples() map[string]any {
 		"token": filled[tokenDoc](), "tokens": filled[tokensDoc](), "tokenDeleted": filled[tokenDeletedDoc](),
 		"forgotten": filled[forgottenDoc](), "leave": filled[leave.Plan](),
 		"keep": filled[agent.Report](), "doctor": filled[doctor.Report](), "support": filled[support.Bundle](),
-		"drills": filled[drill.Report](), "rehearsal": filled[rehearse.Result](),
+		"drills": filled[drill.Report](), "rehearsal": filled[rehearse.Result](), "acceptance": filled[acceptance.Report](),
 		"undoPlan": filled[undo.Plan](), "undoResult": filled[undo.Plan](), "objectHistory": filled[undo.History](),
 		"backupKey": filled[backupKeyDoc](), "backups": filled[backup.Listing](), "backup": filled[backup.Fetched](),
 		"backupVerification": filled[backup.Verification](), "backupMade": filled[agent.Backup](),
