@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/client/traffic"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/acceptance"
 	"quorate.dev/quorate/internal/ops/fetch"
 )
@@ -42,7 +42,7 @@ network, list the hosts in a file from quorate init. Its name, endpoint, load ba
 maintenance settings are not used.
 
 With --adopt, the test starts from a kubeadm cluster on the first host, and destroys it. It
-inspects all of that cluster's nodes, and refuses if you did not list one of them.
+logs in only to the hosts that you list, and refuses a cluster that has any other.
 
 If the test fails or is killed, the cluster stays on the hosts, and its file in a new directory
 here. Exit codes: 0 passed, 1 failed, 3 refused.`,
@@ -143,8 +143,9 @@ func (a *accepting) agree(cmd *cobra.Command, want *spec.Cluster) (err error) {
 	var adopted *spec.Cluster
 	first := want.ControlPlanes()[0]
 	if a.adopt {
-		if adopted, err = a.discover(cmd, first.Address, want.HostSSH(first)); err != nil {
-			return err
+		reach := func(h spec.Host) host.Host { return connect(a.config(cmd, want, h)) }
+		if adopted, err = acceptance.Discover(cmd.Context(), want, reach); err != nil {
+			return fmt.Errorf("%w: %w", errRefused, err)
 		}
 	}
 	if err := a.test.Prepare(cmd.Context(), want, adopted, a.from); err != nil {
@@ -158,20 +159,6 @@ func (a *accepting) agree(cmd *cobra.Command, want *spec.Cluster) (err error) {
 		return nil
 	}
 	return confirm(cmd, "Start the test?")
-}
-
-// discover runs adopt, and returns the file that it wrote.
-func (a *accepting) discover(cmd *cobra.Command, address string, ssh spec.SSH) (*spec.Cluster, error) {
-	if ssh.Port != 0 {
-		address = net.JoinHostPort(address, strconv.Itoa(ssh.Port))
-	}
-	d := adopting{target: target{acceptNew: a.acceptNew}, form: textForm, file: a.test.Path, name: acceptance.Name, ssh: ssh,
-		hosts: []string{ssh.User + "@" + address}}
-	if err := d.run(cmd); err != nil {
-		return nil, err
-	}
-	file, _, err := spec.Load(d.file)
-	return file, err
 }
 
 // runNested runs another quorate command in this process, with all of its output on stderr.

@@ -57,7 +57,12 @@ func testAcceptanceAdopted(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Upgrade.Drain = new(false) }) // the workload has no other worker to move to
 	run(t, c.dir, "acceptance", "--yes", "-f", c.File).want(t, 3).says(t, "cp1 is not empty")
 	c.only(t, "cp1", "cp2", "cp3")
-	run(t, c.dir, "acceptance", "--yes", "--adopt", "-f", c.File).want(t, 3).says(t, "the cluster includes w1")
+	const logins = `journalctl --sync; journalctl -t sshd | grep -c Accepted`
+	before := c.on(t, "w1", logins)
+	run(t, c.dir, "acceptance", "--yes", "--adopt", "-f", c.File).want(t, 3).says(t, "the cluster includes w1", "not among the hosts")
+	if c.on(t, "w1", logins) != before {
+		t.Error("it logged in to w1, which was not listed")
+	}
 	c.only(t, "cp1", "cp2", "cp3", "w1")
 	run(t, c.dir, "acceptance", "--yes", "--adopt", "-f", c.File).want(t, 3).says(t, "DESTROYED", "you did not type")
 	c.passesAcceptance(t, "destroy "+c.address(t, "cp1"), "adopt", "--adopt")

@@ -62,12 +62,7 @@ func (t *Test) Prepare(ctx context.Context, want, adopted *spec.Cluster, from st
 	if err := t.write(&t.grown); err != nil {
 		return err
 	}
-	return t.With(func(s Session) error {
-		if err := t.requireEmpty(ctx, s); err != nil || adopted == nil {
-			return err
-		}
-		return requireNoOtherNodes(ctx, s)
-	})
+	return t.With(func(s Session) error { return t.requireEmpty(ctx, s) })
 }
 
 // grow returns an adopted cluster before and after the other hosts of want have joined it.
@@ -82,7 +77,7 @@ func grow(found spec.Cluster, want *spec.Cluster) (first, grown spec.Cluster, er
 			return o.Internal() == h.Internal() && o.Has(spec.RoleControlPlane) == h.Has(spec.RoleControlPlane)
 		})
 		if at < 0 {
-			return first, grown, fmt.Errorf("the cluster includes %s (%s), which you did not offer in that role", h.Name, h.Internal())
+			return first, grown, fmt.Errorf("the cluster includes %s (%s), which you did not list in that role", h.Name, h.Internal())
 		}
 		s.Hosts[i].InternalAddress, s.Hosts[i].Address, s.Hosts[i].SSH = h.Internal(), spare[at].Address, spare[at].SSH
 		spare = slices.Delete(spare, at, at+1)
@@ -121,21 +116,6 @@ func (t *Test) requireEmpty(ctx context.Context, s Session) error {
 		t.report.Hosts = append(t.report.Hosts, Host{strings.TrimSpace(r.Text("platform")), h.Name == t.subject()})
 	}
 	return errors.Join(all...)
-}
-
-// requireNoOtherNodes covers the nodes that adopt leaves out of the file.
-func requireNoOtherNodes(ctx context.Context, s Session) error {
-	_, api, err := s.observe(ctx)
-	if err != nil {
-		return err
-	}
-	nodes, err := api.Nodes(ctx)
-	for _, n := range nodes {
-		if !s.File.IsFound(n.Name) {
-			return fmt.Errorf("the cluster includes the node %s, which you did not offer", n.Name)
-		}
-	}
-	return err
 }
 
 // Description says what Run will do.

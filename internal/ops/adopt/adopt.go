@@ -19,7 +19,7 @@ import (
 type Options struct {
 	// Seeds are the hosts that the user named. One control plane node is enough.
 	Seeds []Seed
-	// Connect opens a connection to a host that was discovered from the seeds.
+	// Connect opens a connection to a host that was discovered from the seeds. It returns nil for a host that must be left alone.
 	Connect func(name, address string) host.Host
 	// SSH goes into the file as spec.ssh.
 	SSH spec.SSH
@@ -208,7 +208,10 @@ func (f *Survey) inspectRest(ctx context.Context) (opened []host.Host) {
 		case net.ParseIP(m.Internal) == nil || f.Options.Connect == nil:
 			m.Seen.Err = errors.New("its IP address is not known")
 		default:
-			m.conn = f.Options.Connect(m.Name, m.Internal)
+			if m.conn = f.Options.Connect(m.Name, m.Internal); m.conn == nil {
+				m.Seen.Err = errors.New("it is not among the hosts that you listed")
+				continue
+			}
 			rest, opened = append(rest, m), append(opened, m.conn)
 		}
 	}
