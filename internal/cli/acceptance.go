@@ -94,7 +94,8 @@ func (a *accepting) cluster(cmd *cobra.Command, addresses []string) (_ *spec.Clu
 		return nil, err
 	}
 	if a.text != nil {
-		file.Spec.Artifacts = spec.Artifacts{Source: "upstream"}
+		file.Spec.Artifacts.Source = "upstream"
+		delete(file.Spec.Artifacts.Versions, "etcd") // so that it is upgraded with Kubernetes
 	}
 	return acceptance.Cluster(*file)
 }

@@ -32,6 +32,10 @@ func TestOnlyOfferedHostsAreAdopted(t *testing.T) {
 	if first, grown, err := grow(found, want); err != nil || len(first.Spec.Hosts) != 1 || len(grown.Spec.Hosts) != 4 {
 		t.Errorf("grows from %v to %v: %v", first.Spec.Hosts, grown.Spec.Hosts, err)
 	}
+	found.Spec.Artifacts.Versions = map[string]string{"etcd": "3.5.21"}
+	if first, _, _ := grow(found, want); first.Spec.Artifacts.Versions["etcd"] != "3.5.21" {
+		t.Errorf("the adoption changes the versions to %v", first.Spec.Artifacts.Versions)
+	}
 	found.Spec.Hosts = append(found.Spec.Hosts, spec.Host{Name: "other", Address: "192.0.2.9", Roles: []string{spec.RoleWorker}})
 	if _, _, err := grow(found, want); err == nil || !strings.Contains(err.Error(), "includes other") {
 		t.Errorf("with a host that was not offered: %v", err)

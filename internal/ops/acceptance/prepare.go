@@ -71,7 +71,9 @@ func grow(found spec.Cluster, want *spec.Cluster) (first, grown spec.Cluster, er
 		return first, grown, errors.New("the test can adopt only a kubeadm cluster with etcd on its control plane nodes")
 	}
 	s, spare := &found.Spec, slices.Clone(want.Spec.Hosts)
+	running := s.Artifacts.Versions // any other version would make the adoption an upgrade of etcd
 	s.Hosts, s.SSH, s.Artifacts, s.Upgrade, s.Keep = slices.Clone(s.Hosts), want.Spec.SSH, want.Spec.Artifacts, want.Spec.Upgrade, nil
+	s.Artifacts.Versions = running
 	for i, h := range s.Hosts {
 		at := slices.IndexFunc(spare, func(o spec.Host) bool {
 			return o.Internal() == h.Internal() && o.Has(spec.RoleControlPlane) == h.Has(spec.RoleControlPlane)
