@@ -54,7 +54,6 @@ socat socat
 zstd zstd
 iptables iptables
 ipset ipset
-modprobe kmod
 conntrack conntrack
 age age
 gpg gpg
