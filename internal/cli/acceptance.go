@@ -42,7 +42,8 @@ network, list the hosts in a file from quorate init. Its name, endpoint, load ba
 maintenance settings are not used.
 
 With --adopt, the test starts from a kubeadm cluster on the first host, and destroys it. It
-logs in only to the hosts that you list, and refuses a cluster that has any other.
+logs in only to the hosts that you list, and refuses a cluster that has any other. The
+network plugin must run as a DaemonSet, so that new nodes get it.
 
 If the test fails or is killed, the cluster stays on the hosts, and its file in a new directory
 here. Exit codes: 0 passed, 1 failed, 3 refused.`,

@@ -3,6 +3,8 @@
 package e2e
 
 import (
+	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -65,6 +67,14 @@ func testAcceptanceAdopted(t *testing.T, c *cluster) {
 	}
 	c.only(t, "cp1", "cp2", "cp3", "w1")
 	run(t, c.dir, "acceptance", "--yes", "--adopt", "-f", c.File).want(t, 3).says(t, "DESTROYED", "you did not type")
+
+	// This pod network is no DaemonSet, so it is extended by hand while the test waits for pods on the new nodes.
+	network := exec.CommandContext(t.Context(), "bash", "-c", `
+until [ "$(grep -cs '^checking every API server' "$0/acceptance.log")" = 2 ]; do sleep 1; done
+QUORATE=$1 exec bash ../foreign/network.sh "$2" cp1 cp2 cp3 w1`, c.dir, program, c.Name)
+	network.Stderr = os.Stderr
+	testenv.Check(t, network.Start())
+	t.Cleanup(func() { _ = network.Wait() }) // if it fails, so does the pod check
 	c.passesAcceptance(t, "destroy "+c.address(t, "cp1"), "adopt", "--adopt")
 }
 
