@@ -81,6 +81,26 @@ func (g *Goal) imageSource(h *Host) string {
 	return "quorate uploads any that the node cannot pull, under the same name"
 }
 
+// WithholdProxyImage keeps a kube-proxy image that cannot work from being imported. Nodes that lack the image are refused, except during
+// a recovery, or if an adopted cluster is not seen to use kube-proxy. It then counts as present, and a kubelet that needs it must pull it.
+func (g *Goal) WithholdProxyImage(have *model.Cluster) {
+	_, restoring := have.Restoring()
+	optional := restoring || g.Recovery != nil || g.File.Spec.Adopted != nil && have.Published.KubeProxy.Or("") == ""
+	for id, h := range g.Hosts {
+		u := h.UnusableProxyImage()
+		if u.Name == "" || !slices.Contains(h.Images, u.Name) {
+			continue
+		}
+		if images, known := have.Hosts[id].Images.Get(); known && optional {
+			have.Edit(id, func(is *model.Host) { is.Images = model.Is(images.With(u.Name)) })
+		}
+		if optional || h.imageSource != "" {
+			u = model.UnusableImage{}
+		}
+		g.Want.Edit(id, func(want *model.Host) { want.UnusableImage = u })
+	}
+}
+
 // UnusableProxyImage describes the host's kube-proxy image if quorate's copy does not support the cluster's proxy mode.
 func (h *Host) UnusableProxyImage() model.UnusableImage {
 	return h.Built.UnusableProxyImage(h.Inputs.ImageKubeProxy, h.Inputs.Spec.Network.ProxyMode)

@@ -59,9 +59,6 @@ func (g *Goal) want(h *Host, in component.Inputs) model.Host {
 		spares = spares.With(g.Artifacts.Versions.Of(f.Name))
 	}
 	m.Spares, m.ImageSource, m.InterimCerts = spares.String(), h.imageSource, h.interimCerts
-	if h.imageSource == "" && slices.Contains(h.Images, in.ImageKubeProxy) {
-		m.UnusableImage = h.UnusableProxyImage()
-	}
 	if len(h.Certs) == 0 {
 		m.Certs = model.NotInstalled()
 	}

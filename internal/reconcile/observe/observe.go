@@ -39,6 +39,7 @@ func (o *Observation) Assemble(now time.Time) {
 	o.Have = assemble(o.Goal, o, now)
 	o.Goal.Moves = o.AcceptedMoves()
 	o.Goal.KeepObserved(o.Have)
+	o.Goal.WithholdProxyImage(&o.Have)
 	o.Goal.KeepPublished(o.Have.Published, o.leaves)
 	o.markOutdatedLists(&o.Have, o.Goal)
 	o.noteFollowers(&o.Have, o.Goal)
