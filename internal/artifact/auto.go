@@ -100,6 +100,11 @@ func (a *Auto) Images(ctx context.Context, v Versions, arch, set string, names [
 		}
 		return a.store.images(tar, arch, refs)
 	})
+	if have != nil && a.bundleImproves(have[tar], v, arch, refs) {
+		if _, err = a.store.Import(ctx, a.bundle(v, arch), teller("bundle", progress)); err == nil {
+			have, err = a.store.images(tar, arch, refs)
+		}
+	}
 	if err != nil {
 		return File{}, err
 	}
@@ -227,13 +232,15 @@ func (s *Store) programs(component, version, arch string, names []string) (map[s
 
 // images returns the tar that holds exactly the images of these names, or CoreDNS besides, as every bundle does.
 func (s *Store) images(tar, arch string, refs []string) (map[string]File, error) {
-	return s.newest([]string{tar}, func(e Entry) bool {
-		r, there := e.Files[tar]
-		held := slices.DeleteFunc(slices.Sorted(maps.Keys(r.Images)), func(ref string) bool {
-			return strings.Contains(ref, "/coredns:") && !slices.Contains(refs, ref)
-		})
-		return there && e.Arch == arch && slices.Equal(held, slices.Sorted(slices.Values(refs)))
+	return s.newest([]string{tar}, func(e Entry) bool { return e.hasImages(tar, arch, refs) })
+}
+
+func (e *Entry) hasImages(tar, arch string, refs []string) bool {
+	r, there := e.Files[tar]
+	held := slices.DeleteFunc(slices.Sorted(maps.Keys(r.Images)), func(ref string) bool {
+		return strings.Contains(ref, "/coredns:") && !slices.Contains(refs, ref)
 	})
+	return there && e.Arch == arch && slices.Equal(held, slices.Sorted(slices.Values(refs)))
 }
 
 // newest returns the named files from the latest entry that has them all and that serves accepts.

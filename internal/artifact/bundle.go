@@ -143,6 +143,22 @@ func (s *Store) Import(ctx context.Context, at string, tell telling) (found bool
 	return true, nil
 }
 
+// bundleIndex returns the index entries at the start of a bundle, as far as they can be read.
+func bundleIndex(at string) (entries []Entry) {
+	r, err := os.Open(at)
+	if err != nil {
+		return nil
+	}
+	defer r.Close()
+	for in := tar.NewReader(r); ; {
+		var e Entry
+		if h, err := in.Next(); err != nil || !bundledIndex.MatchString(h.Name) || h.Size >= 1<<20 || json.NewDecoder(in).Decode(&e) != nil {
+			return entries
+		}
+		entries = append(entries, e)
+	}
+}
+
 // check refuses an entry without files, or one that would name a file outside the store.
 func (e *Entry) check() error {
 	if e.Files == nil || strings.ContainsAny(e.id(), `/\`) {

@@ -48,13 +48,31 @@ func ExpectedProxyModes(ctx context.Context, src Source, v Versions, arch string
 		return nil, err
 	}
 	have, err := a.store.images(tar, arch, refs)
-	if have == nil {
+	if have == nil || a.bundleImproves(have[tar], v, arch, refs) {
 		return nil, err
 	}
 	if a.store.outdated(have[tar]) && a.store.canPack(ctx, v, arch, n.Images) {
 		return local.modes(), nil
 	}
 	return a.store.ProxyModes(have[tar])
+}
+
+// bundleImproves reports whether the bundle has a newer copy of a locally built set, with more of kube-proxy's programs.
+func (a *Auto) bundleImproves(set File, v Versions, arch string, refs []string) bool {
+	if proxy, _ := ImageRef(v, "kube-proxy"); a.pinned || a.beside == "" || !slices.Contains(refs, proxy) {
+		return false
+	}
+	return slices.ContainsFunc(bundleIndex(a.bundle(v, arch)), func(bundled Entry) bool {
+		if !bundled.hasImages(set.Name, arch, refs) {
+			return false
+		}
+		older, _ := a.store.newest([]string{set.Name}, func(e Entry) bool {
+			old, r := e.Files[set.Name], bundled.Files[set.Name]
+			return old.SHA256 == set.SHA256 && e.Source == "modules" && r.Made.After(old.Made) &&
+				(bundled.Source != "modules" || r.exceeds(old.ProxyTools))
+		})
+		return older != nil
+	})
 }
 
 // canPack reports whether the store has the binaries of the named images.
