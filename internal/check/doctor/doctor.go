@@ -49,6 +49,7 @@ type say func(on model.HostID, fix, format string, args ...any)
 const podCauses = "cgroup-driver node-files clock disk certificates runtime settings slow-disk service address"
 
 // checks are in dependency order. A finding becomes a symptom of an earlier one on the same host whose check is listed in after.
+// The part of a name after a slash is only for those lists, and is not reported.
 var checks = []struct {
 	name  string
 	find  func(*Seen, say)
@@ -81,9 +82,9 @@ var checks = []struct {
 	{"drop-in", (*Seen).dropIns, ""},
 	{"registration", (*Seen).unregisteredNodes, "node-files clock certificates runtime token kubelet-certificate service"},
 	{"address", (*Seen).addresses, "moved"},
-	{"kube-proxy", failingPods(kubeapi.IsKubeProxy), podCauses},
-	{"network-plugin", failingPods(kubeapi.IsNetworkPlugin), podCauses + " kube-proxy"},
-	{"network-plugin", (*Seen).plugins, "runtime kube-proxy network-plugin"},
+	{"pod/proxy", failingPods(kubeapi.IsKubeProxy), podCauses},
+	{"pod/plugin", failingPods(kubeapi.IsNetworkPlugin), podCauses + " pod/proxy"},
+	{"network-plugin", (*Seen).plugins, "runtime pod/proxy pod/plugin"},
 	{"dns-loop", (*Seen).dnsLoop, ""},
 	{"webhook", (*Seen).deadWebhooks, ""},
 	{"admission", (*Seen).brokenAdmission, "webhook"},
@@ -97,9 +98,9 @@ var checks = []struct {
 	{"backup", risks("backup"), "node-files disk timer"},
 	{"history", risks("history"), "node-files disk"},
 	{podnetwork.Check, (*Seen).podNetwork, "node-files clock disk certificates runtime settings service address dns-loop pod-network " +
-		"kube-proxy network-plugin"},
-	{"pod", failingPods(isOrdinary), podCauses + " kube-proxy network-plugin"},
-	{"kube-proxy", (*Seen).kubeProxies, "node-files clock disk certificates runtime settings service pod kube-proxy"},
+		"pod/proxy pod/plugin"},
+	{"pod", failingPods(isOrdinary), podCauses + " pod/proxy pod/plugin network-plugin"},
+	{"kube-proxy", (*Seen).kubeProxies, "node-files clock disk certificates runtime settings service pod pod/proxy"},
 	{"api-service", (*Seen).aggregatedAPIs, ""},
 	{"controller", (*Seen).controllers, ""},
 	{"pod-creation", (*Seen).rejectedPods, ""},
@@ -122,6 +123,9 @@ func (s *Seen) Judge(problems, unknown []string) Report {
 			r.add(finding.Finding{Level: finding.Error, Check: c.name, Host: string(on), Problem: fmt.Sprintf(format, args...), Fix: fix},
 				strings.Fields(c.after))
 		})
+	}
+	for i, c := range r.Causes {
+		r.Causes[i].Check, _, _ = strings.Cut(c.Check, "/")
 	}
 	s.setRiskLevels(r.Causes)
 	r.addObstacles(s.Have)

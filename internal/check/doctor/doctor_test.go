@@ -92,7 +92,8 @@ func TestMissingCNIConfigurationIsASymptom(t *testing.T) {
 			Facts: map[model.HostID]inspect.Facts{"a": {}},
 			Goal:  &goal.Goal{File: &spec.Cluster{}, Layout: layout.Systemd(), Hosts: map[model.HostID]*goal.Host{"a": {}}}}}
 		s.Goal.Hosts["a"].Inputs.Layout = layout.Systemd()
-		if got := s.Judge(nil, nil).Causes; len(got) != 1 || !strings.Contains(got[0].Fix, want) || len(got[0].Symptoms) != len(pods) {
+		got := s.Judge(nil, nil).Causes
+		if len(got) != 1 || got[0].Check != "pod" || !strings.Contains(got[0].Fix, want) || len(got[0].Symptoms) != len(pods) {
 			t.Errorf("want %s, got %+v", want, got)
 		}
 	}
