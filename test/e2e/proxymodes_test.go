@@ -42,7 +42,7 @@ update-alternatives --set ip6tables /usr/sbin/ip6tables-legacy`)
 
 	c.leaves(t, "w1")
 	c.converge(t)
-	c.hasNone(t, "w1", `{ iptables-legacy-save; iptables-nft-save; } | sed -n /KUBE-/p`)
+	c.hasNone(t, "w1", `{ iptables-legacy-save; iptables-nft-save 2>&1; } | sed -n /KUBE-/p`)
 }
 
 // testAdoptedIPVS adds a worker to a kubeadm cluster in IPVS mode, and removes it. That worker is cp1, because the lab's first host is the
@@ -65,7 +65,7 @@ func testAdoptedIPVS(t *testing.T, c *cluster) {
 	c.networked(t, "cp2", "cp3", worker)
 	kubectl("patch", "deployment", "web", "-p", `{"spec": {"replicas": 1, "template": {"spec": {"nodeName": "cp1"}}}}`)
 	kubectl("rollout", "status", "deployment/web", "--timeout=300s")
-	c.awaitOutput(t, "IPVS has both API servers", "2", worker, `grep -c ':192B ' /proc/net/ip_vs`)
+	c.awaitOutput(t, "IPVS has both API servers", "2", worker, `grep -c ':192B ' /proc/net/ip_vs || true`)
 	c.settles(t)
 
 	c.on(t, worker, string(testenv.ReadFile(t, "testdata/watches.sh")), kubectl("-n", "kube-system", "create", "token", "kube-proxy"))

@@ -17,12 +17,13 @@ send() {
 		group_by(.name)[][-1].path' | tar -cP -T - --transform 's,.*/sha256/,usr/share/quorate/store/sha256/,' | on "$1" "tar -x -C /"
 }
 # The store has the etcd and CoreDNS that quorate chooses for a minor version, which are not always kubeadm's.
-read -r etcd_tag dns_tag <<EOF
-$(awk -v v="$kubernetes" 'index(v, $1 ".") == 1 { print $2 "-0", "v" $6 }' "$here/../../internal/config/release/sets.txt")
-EOF
+etcd_tag=$(awk -v v="$kubernetes" 'index(v, $1 ".") == 1 { print $2 "-0" }' "$here/../../internal/config/release/sets.txt") dns_tag=
 for archive in $(printf '%s' "$store" | jq -r '.files[] | select(.present and .name == "images-kubeadm.tar") | .path'); do
 	tar -xOf "$archive" index.json | grep -qF "/etcd:$etcd_tag" || list=$(echo "$list" | grep -vF "$(basename "${archive%/*}")")
 	[ -z "${PROXY_MODE:-}" ] || grep -qaF /tmp/iptables-backend "$archive" || list=$(echo "$list" | grep -vF "$(basename "${archive%/*}")")
+	case $list in *"$(basename "${archive%/*}")"*) # the hosts import the last of these
+		dns_tag=$(tar -xOf "$archive" index.json | sed -n 's,.*/coredns:\([^"]*\).*,\1,p' | head -n 1) ;;
+	esac
 done
 # All nodes share the configuration of the kubelet and kube-proxy, so it has the settings for containers if any node is one.
 machine='# ' ignored= slow=
