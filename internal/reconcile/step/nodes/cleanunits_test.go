@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +15,24 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/testenv"
 )
+
+// confined moves all of a script's paths into dir. Apart from dir/bin, the script finds only programs that work on files.
+func confined(t *testing.T, script, dir string) string {
+	tools := t.TempDir()
+	for name := range strings.FieldsSeq("cat cut date find grep mkdir mv rm rmdir sha256sum shred sort wc") {
+		if err := os.Symlink(testenv.Must(exec.LookPath(name)), filepath.Join(tools, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, name := range []string{"nft", "sync"} {
+		testenv.CreateFile(t, filepath.Join(tools, name), "#!/bin/sh\n", 0o700)
+	}
+	script = regexp.MustCompile(`(?m)^AT_\w+='.*'$`).ReplaceAllStringFunc(script, func(line string) string {
+		return strings.NewReplacer("'"+dir, "'"+dir, "'/", "'"+dir+"/", " /", " "+dir+"/").Replace(line)
+	})
+	script = strings.NewReplacer(" /root/.kube", " "+dir+"/root/.kube", " /home/*", " "+dir+"/home/*").Replace(script)
+	return regexp.MustCompile(`\bPATH=\S+`).ReplaceAllLiteralString(script, "PATH="+dir+"/bin:"+tools)
+}
 
 // A removed host keeps nothing that could start again or give access to the cluster. A second run, as after an interruption, changes
 // nothing.
@@ -33,7 +52,7 @@ func TestCleanUnits(t *testing.T) {
 		"bin/systemctl": "#!/bin/sh\n[ \"$1\" != is-active ]\n"} {
 		testenv.CreateFile(t, filepath.Join(dir, path), text, 0o700)
 	}
-	script := strings.Replace(cleanScript(at, model.FoundUnits), "PATH=", "PATH="+dir+"/bin:", 1)
+	script := confined(t, cleanScript(at, model.FoundUnits), dir)
 	run := func(args ...string) string {
 		cmd := exec.Command("sh", append([]string{"-s"}, args...)...)
 		cmd.Stdin = strings.NewReader(script)
