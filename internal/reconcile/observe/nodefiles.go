@@ -7,9 +7,11 @@ import (
 
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/plain"
 )
 
@@ -26,6 +28,10 @@ func (o *Observation) LostNodeFiles(id model.HostID) (finding.Finding, bool) {
 	case o.Have.ControlPlaneLost() != nil:
 		fix = "run `quorate etcd restore SNAPSHOT`, with the snapshot's archive of keys beside it; or run `quorate backup restore` if the " +
 			"cluster has a backup location"
+		if on, has := lists.Find(o.IDs(), func(id model.HostID) bool { return o.Facts[id].EtcdSnapshot != "" }); has {
+			fix = strings.Replace(fix, "SNAPSHOT", host.Quote(string(on)+":"+plain.Line(o.Facts[on].EtcdSnapshot)), 1) +
+				"; or choose another snapshot from `quorate etcd snapshot list`, which shows those that have keys"
+		}
 	case h.Node.ControlPlane && o.Shared == nil:
 		fix = "bring back a control plane node that has the keys, or copy " + g.Layout.Kubernetes + " from a backup's archive of keys to " +
 			"this host; then run `quorate apply`"

@@ -29,6 +29,7 @@ spec:
   hosts: [{name: cp1, address: 192.0.2.11, roles: [control-plane]}]
 `))
 	o := &Observation{Facts: map[model.HostID]inspect.Facts{"cp1": {Arch: "x86_64", Addresses: []string{"192.0.2.11"}, Marker: marker,
+		EtcdSnapshot: "/snapshots/last.db",
 		Services:     map[model.Component]service.State{model.Kubelet: {Installed: true, Boot: boot}},
 		KubeletFiles: inspect.KubeletFiles{Ran: true, Lost: []string{"/etc/kubernetes/kubelet.conf"}, Runtimes: runtimes}}}}
 	o.Goal = testenv.Must(goal.Build(c.File, c.Artifacts, Traits(c.File, o.Facts, nil)))
@@ -42,7 +43,7 @@ func TestResetHostStaysAdopted(t *testing.T) {
 			t.Errorf("origin %v, obstacle %v, left out: %q", h.Origin, h.Obstacle, h.LeftOut)
 		}
 		f, _ := o.LostNodeFiles("cp1")
-		testenv.Contains(t, f.Problem+f.Fix, "etcd's data, the cluster's keys", "kubeadm reset", "quorate etcd restore")
+		testenv.Contains(t, f.Problem+f.Fix, "etcd's data, the cluster's keys", "kubeadm reset", "quorate etcd restore", "cp1:/snapshots/last.db")
 		if o.Goal.Lost([]string{"cp1"}, nil, nil)(kubeapi.NodeStatus{Name: "cp1", Address: "192.0.2.11"}) {
 			t.Error("a restore deletes its Node")
 		}

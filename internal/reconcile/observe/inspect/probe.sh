@@ -132,6 +132,8 @@ if ! is_active $UNIT_ETCD && [ -d $AT_ETCD_DATA/member ]; then
 		timeout 5 journalctl -q -u $UNIT_ETCD -n 1000 -o cat --no-pager
 	fi 2>/dev/null | awk '/"msg":"starting etcd server"/ { l = "" }
 		/^(panic: |unexpected fault address|flag provided)|"level":"(fatal|panic)"/ { l = $0 } END { print substr(l, 1, 1000) }'
+fi
+if [ -d $AT_SNAPSHOTS ] && ! is_active $UNIT_ETCD; then
 	frame "etcd-snapshot"; ls -t $AT_SNAPSHOTS/*.db 2>/dev/null | head -n 1
 fi
 R=
