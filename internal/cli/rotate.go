@@ -40,6 +40,7 @@ run the command again.`,
 	if key == model.ServiceAccountKey {
 		cmd.Flags().BoolVar(&now, "now", false, "drop the old key immediately, even though its tokens may still be in use")
 	}
+	ignoreFlag(cmd, &op.IgnoreHostChecks)
 	eventFlags(cmd, "(the plan, then one event per line)")
 	return cmd
 }

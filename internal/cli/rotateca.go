@@ -56,6 +56,7 @@ run, and also works after they have expired.`,
 	cmd.Flags().BoolVar(&extend, "extend", false, "keep the keys, and only give the CAs a later expiry date")
 	cmd.MarkFlagsMutuallyExclusive("now", "rollback", "extend")
 	cmd.MarkFlagsMutuallyExclusive("skip-pods", "extend")
+	ignoreFlag(cmd, &op.IgnoreHostChecks)
 	eventFlags(cmd, "(the plan, then one event per line)")
 	return cmd
 }

@@ -143,7 +143,7 @@ func checkHosts(ctx context.Context, hosts map[model.HostID]host.Host, ob *obser
 	if err != nil {
 		return nil, err
 	}
-	notes, err := otherCopies(ctx, hosts, ob, keys, read, func(pki.Signer) string {
+	notes, err := otherCopies(ctx, hosts, ob, keys, true, read, func(pki.Signer) string {
 		return "so whatever uses them cannot connect after the switch, unless you add the new CA"
 	})
 	for _, k := range keys {

@@ -30,7 +30,8 @@ var copiesScript = "PLACES='" + usualPlaces + "'\n" + copiesText
 
 // otherCopies returns notes about the copies of CA certificates on the hosts that quorate does not update, with their consequence. It
 // refuses if a component reads one of them. read has any files of the components beyond those that namedByComponents returns.
-func otherCopies(ctx context.Context, hosts map[model.HostID]host.Host, ob *observe.Observation, keys []model.Key,
+// With newKey, such a component would stop working, so a failed search is refused too.
+func otherCopies(ctx context.Context, hosts map[model.HostID]host.Host, ob *observe.Observation, keys []model.Key, newKey bool,
 	read map[model.HostID][]string, consequence func(pki.Signer) string) (notes []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -49,7 +50,10 @@ func otherCopies(ctx context.Context, hosts map[model.HostID]host.Host, ob *obse
 		})
 		var where lists.Groups[string, model.HostID]
 		for i, id := range ids {
-			if errs[i] != nil {
+			if errs[i] != nil && newKey {
+				return nil, RefusedError(fmt.Sprintf("%s could not be searched for copies of the %s that a component may read (%s); "+
+					"correct that, and run the command again", id, k, host.Reason(errs[i], string(id))))
+			} else if errs[i] != nil {
 				notes = append(notes, fmt.Sprintf("%s could not be searched for copies of the %s (%s)", id, k, host.Reason(errs[i], string(id))))
 			}
 			for line := range strings.Lines(replies[i].Text("copies")) {
