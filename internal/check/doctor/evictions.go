@@ -3,7 +3,6 @@ package doctor
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -122,9 +121,7 @@ func (s *Seen) tryReplacements(ctx context.Context, connect func() (API, error),
 
 // rejection creates a copy of a pod in a dry run, so that the API server decides which webhooks and policies match it.
 func (s *Seen) rejection(ctx context.Context, api API, p corev1.Pod) (string, error) {
-	p.Spec.NodeName, p.Spec.EphemeralContainers = "", nil
-	object, err := json.Marshal(corev1.Pod{Spec: p.Spec, ObjectMeta: metav1.ObjectMeta{GenerateName: cmp.Or(p.GenerateName, p.Name),
-		Labels: p.Labels, Annotations: p.Annotations, OwnerReferences: p.OwnerReferences}})
+	object, err := kubeapi.Replacement(p)
 	if err != nil {
 		return "", err
 	}

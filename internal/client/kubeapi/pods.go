@@ -1,8 +1,10 @@
 package kubeapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -38,9 +40,39 @@ func (c *Client) DeletePodsOn(ctx context.Context, node string) error {
 	return first
 }
 
-// RestartPods deletes the pods with a label on a node, so that their controller recreates them.
+// RestartPods deletes the pods with a label on a node, so that their controller recreates them. It fails instead if a webhook that is
+// down would reject the replacement.
 func (c *Client) RestartPods(ctx context.Context, namespace, label, node string) error {
-	return c.restartPods(ctx, "/api/v1/namespaces/"+namespace+"/pods", label, node, func(corev1.Pod) bool { return true })
+	var rejected error
+	err := c.restartPods(ctx, "/api/v1/namespaces/"+namespace+"/pods", label, node, func(p corev1.Pod) bool {
+		rejected = cmp.Or(rejected, c.tryReplacement(ctx, p))
+		return rejected == nil
+	})
+	return cmp.Or(rejected, err)
+}
+
+// Replacement returns, in JSON, a pod like the one that a controller would create in place of p.
+func Replacement(p corev1.Pod) ([]byte, error) {
+	p.Spec.NodeName, p.Spec.EphemeralContainers = "", nil
+	return json.Marshal(corev1.Pod{Spec: p.Spec, ObjectMeta: metav1.ObjectMeta{GenerateName: cmp.Or(p.GenerateName, p.Name),
+		Labels: p.Labels, Annotations: p.Annotations, OwnerReferences: p.OwnerReferences}})
+}
+
+// tryReplacement fails if a dry run gets no response, or a webhook cannot be called. A denial may not apply to the pod's controller.
+func (c *Client) tryReplacement(ctx context.Context, p corev1.Pod) error {
+	object, err := Replacement(p)
+	if err != nil {
+		return err
+	}
+	body, err := c.DryRunCreate(ctx, "/api/v1/namespaces/"+p.Namespace+"/pods", string(object))
+	if err == nil || len(body) == 0 {
+		return err
+	}
+	var status metav1.Status
+	if json.Unmarshal(body, &status) == nil && failedWebhook.MatchString(status.Message) {
+		return fmt.Errorf("the pod %s was not deleted, because it would not be replaced: %s", p.Name, status.Message)
+	}
+	return nil
 }
 
 // RestartNetworkPods deletes a node's critical DaemonSet pods on the host network, such as kube-proxy and the network plugin.
