@@ -29,5 +29,5 @@ Exits with 0 if it finds nothing, otherwise with 1.`,
 
 func ignoreFlag(cmd *cobra.Command, into *[]string) {
 	cmd.Flags().StringSliceVar(into, "ignore-host-checks", nil, "checks of hosts whose failures to ignore: "+
-		"names from quorate doctor hosts; disk, files, runtime, swap or cgroup-driver from quorate doctor; or all")
+		"names from quorate doctor hosts; checkpoint, disk, files, runtime, swap or cgroup-driver from quorate doctor; or all")
 }

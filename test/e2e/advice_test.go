@@ -21,7 +21,7 @@ type accident struct {
 	afterwards  func(*testing.T, *cluster) // optional: checks the repaired cluster
 }
 
-var accidents = slices.Concat(planAccidents, filesAccidents, resetAccidents, writesAccidents)
+var accidents = slices.Concat(planAccidents, filesAccidents, resetAccidents, writesAccidents, objectsAccidents)
 
 // by returns a function that runs a script on a host, in which k is kubectl.
 func by(host, script string) func(*testing.T, *cluster) {

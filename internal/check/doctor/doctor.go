@@ -60,6 +60,7 @@ var checks = []struct {
 	{"runtime", (*Seen).runtimes, "disk"},
 	{"runtime", onHosts((*Seen).withoutCRI), "disk"},
 	{"swap", onHosts((*Seen).swap), ""},
+	{"checkpoint", onHosts((*Seen).damagedCheckpoints), "disk"},
 	{"cgroup-driver", onHosts((*Seen).cgroupDriver), "runtime"},
 	{"token", (*Seen).expiredTokens, ""},
 	{"kubelet-certificate", risks("kubelet-certificate"), "node-files clock certificates token"},
@@ -78,6 +79,11 @@ var checks = []struct {
 	{"registration", (*Seen).unregisteredNodes, "node-files clock certificates runtime token kubelet-certificate service"},
 	{"address", (*Seen).addresses, "moved"},
 	{"network-plugin", (*Seen).plugins, "runtime"},
+	{"rbac", (*Seen).deletedAdminRole, ""},
+	{"addon", (*Seen).deletedAddons, ""},
+	{"pod-config", (*Seen).deletedConfiguration, ""},
+	{"pod-address", (*Seen).sharedAddresses, ""},
+	{"forward", (*Seen).forwardPolicies, ""},
 	{"dns-loop", (*Seen).dnsLoop, ""},
 	{"webhook", (*Seen).deadWebhooks, ""},
 	{"admission", (*Seen).brokenAdmission, "webhook"},
@@ -108,6 +114,7 @@ func (s *Seen) Judge(problems, unknown []string) Report {
 	r.Unknown = append(r.Unknown, podnetwork.Omissions(s.network, func(r podnetwork.Result) []string { return r.Unknown })...)
 	r.Skipped = append([]string{}, podnetwork.Omissions(s.network, func(r podnetwork.Result) []string { return r.Skipped })...)
 	r.Skipped = append(r.Skipped, s.missingAdminConfs()...)
+	r.Skipped = append(r.Skipped, s.deletedAdminBinding()...)
 	r.Events = append([]string{}, s.events...)
 	for _, c := range checks {
 		c.find(s, func(on model.HostID, fix, format string, args ...any) {
@@ -121,7 +128,7 @@ func (s *Seen) Judge(problems, unknown []string) Report {
 }
 
 func (r *Report) add(c finding.Finding, after []string) {
-	if i := slices.IndexFunc(r.Causes, func(d finding.Finding) bool { return d.Host == c.Host && slices.Contains(after, d.Check) }); i >= 0 {
+	if i := slices.IndexFunc(r.Causes, func(d finding.Finding) bool { return explains(d, c, after) }); i >= 0 {
 		r.Causes[i].Symptoms = append(r.Causes[i].Symptoms, c.Problem)
 		return
 	}

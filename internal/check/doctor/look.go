@@ -46,6 +46,9 @@ type Seen struct {
 	fullCIDRs   []string // Service CIDRs with no free address
 	events      []string
 	usage       etcdUsage
+	missing     missingObjects
+	rights      lostRights
+	sharing     [][2]podAddress
 	oldCAPods   []kubeapi.CAReader
 
 	network       []podnetwork.Result
@@ -74,7 +77,8 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 	for _, id := range ob.LoggedIn() {
 		ask("disks and logs of "+string(id), func() error {
 			at := ob.Goal.LayoutOn(id)
-			script := host.Script{What: "collect diagnostics", Text: at.Script(service.LogsScript + faultsText + lookText)}
+			script := host.Script{What: "collect diagnostics",
+				Text: at.Script(service.LogsScript + faultsText + checkpointText + forwardText + lookText)}
 			for _, v := range s.down(id) {
 				script.Args = append(script.Args, at.Unit(v))
 			}
@@ -128,6 +132,9 @@ func (s *Seen) queryAPI(ctx context.Context, hosts map[model.HostID]host.Host, a
 	})
 	ask("events", func() (err error) { s.events, err = recentWarnings(ctx, api.Raw, s.now); return err })
 	ask("the pods' CA certificate", func() error { return s.readOldCAPods(ctx, api) })
+	ask("add-ons", func() (err error) { s.missing, err = findMissingObjects(ctx, api.Raw); return err })
+	ask("the rights of admin.conf", func() (err error) { s.rights, err = findLostRights(ctx, api, s.adminUser()); return err })
+	ask("the pods' addresses", func() error { return s.readSharedAddresses(ctx, api.Raw) })
 	ask("tokens", func() error { return s.readTokens(ctx, api) })
 }
 

@@ -9,5 +9,6 @@ import (
 )
 
 func TestShellcheck(t *testing.T) {
-	shelltest.Check(t, layout.Systemd().Script(service.LogsScript+faultsText+lookText), layout.Systemd().Script(processesText))
+	shelltest.Check(t, layout.Systemd().Script(service.LogsScript+faultsText+checkpointText+forwardText+lookText),
+		layout.Systemd().Script(processesText))
 }

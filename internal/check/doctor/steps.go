@@ -18,7 +18,7 @@ import (
 // the steps, and those that concern new pods are in AssessEvictions.
 var hostFaults = map[string]func(*Seen, model.HostID) []fault{
 	"disk": (*Seen).fullDisks, "runtime": (*Seen).unusableRuntime, "swap": (*Seen).swap, "cgroup-driver": (*Seen).cgroupDriver,
-	"files": (*Seen).kubeletFlags,
+	"files": (*Seen).kubeletFlags, "checkpoint": (*Seen).damagedCheckpoints,
 }
 
 // planned is a step, with the state of its host.
@@ -101,7 +101,8 @@ func Examine(ctx context.Context, ob *observe.Observation, hosts map[model.HostI
 	s := &Seen{Observation: ob, hosts: map[model.HostID]host.Reply{}, processes: map[model.HostID]*processes{}}
 	replies, running, errs := make([]host.Reply, len(ids)), make([]*processes, len(ids)), make([]error, len(ids))
 	host.Each(ids, func(i int, id model.HostID) {
-		script := host.Script{What: "check disks and the runtime", Text: ob.Goal.LayoutOn(id).Script(faultsText + "frame_end\n")}
+		script := host.Script{What: "check disks and the runtime",
+			Text: ob.Goal.LayoutOn(id).Script(faultsText + checkpointText + "frame_end\n")}
 		adopted := ob.Have.Hosts[id].Origin.Found() || ob.Goal.Host(id).Services[model.Containerd].IsAdopted()
 		if replies[i], errs[i] = host.Inspect(ctx, hosts[id], script); errs[i] == nil && adopted {
 			running[i], errs[i] = s.queryProcesses(ctx, hosts[id], id)
@@ -141,7 +142,7 @@ func (s *Seen) Refusals(p plan.Plan, ignored []string) (refused []plan.Refused) 
 	for _, id := range s.LoggedIn() {
 		for _, f := range s.lasting(p, id, ignored) {
 			if step, fails := lists.Find(stepsOn(p, id), f.fails); fails {
-				err := fmt.Errorf("%s; %s (apply skips this check with --ignore-host-checks %s)", f.problem, f.fix, f.check)
+				err := fmt.Errorf("%s; %s (apply and rotate skip this check with --ignore-host-checks %s)", f.problem, f.fix, f.check)
 				refused = append(refused, plan.Refused{Step: step.About, Err: plan.OperatorError{Err: err}})
 			}
 		}

@@ -54,6 +54,7 @@ func TestFaultsRefuseOnlyTheStepsThatWouldFail(t *testing.T) {
 		"etcd's disk is full":  {etcd, full(layout.Systemd().Etcd.Data), "disk"},
 		"another disk is full": {etcd, full(layout.Systemd().Own.Snapshots), ""},
 		"the kubelet frees it": {kubelet, full(layout.Systemd().Containerd.Root), ""},
+		"damaged checkpoint":   {kubelet, []string{"checkpoints", "/data/cpu_manager_state"}, "checkpoint"},
 		"hung runtime":         {kubelet, hung, "runtime"},
 		"the plan restarts it": {set{model.Containerd, model.Kubelet}, hung, ""},
 		"a unit does not mind": {etcd, hung, ""},
