@@ -99,6 +99,12 @@ func TestForwardPolicy(t *testing.T) {
 		wantFinding(t, s.forwardPolicies, "")
 		withoutDNS(s)
 		wantFinding(t, s.forwardPolicies, want)
+		s.network[0].Problems[0].Problem = "queries that it forwards now fail (timed out)"
+		wantFinding(t, s.forwardPolicies, "")
+	}
+	unreached := finding.Finding{Host: "w1", Check: podnetwork.Check, Problem: "its pods cannot be reached from cp1"}
+	if !explains(finding.Finding{Host: "w1", Check: "forward"}, unreached, nil) {
+		t.Error("the policy's symptom is a cause of its own")
 	}
 }
 

@@ -21,7 +21,7 @@ var acceptsPods = regexp.MustCompile(`(?im)cali|cilium|flannel|weave|kube-router
 // forwardPolicies reports a policy only where pod traffic is lost, because rules that are not recognized here may accept it.
 func (s *Seen) forwardPolicies(found say) {
 	lost := func(id model.HostID) bool {
-		return s.networkReports(id, "(timed out)") || s.networkReports(id, "cannot be reached from")
+		return s.networkReports(id, "cannot reach") && s.networkReports(id, "(timed out)") || s.networkReports(id, "cannot be reached from")
 	}
 	for _, id := range lists.Where(s.LoggedIn(), lost) {
 		pods, known := lists.Find(spec.Ranges(s.Goal.File.Spec.Network.PodCIDR), func(p netip.Prefix) bool { return p.Addr().Is4() })

@@ -16,7 +16,8 @@ func explains(cause, c finding.Finding, after []string) bool {
 	case "addon":
 		return unreached || c.Check == "kube-proxy" && strings.Contains(cause.Problem, kubeProxy.name)
 	case "forward":
-		return unreached && (cause.Host == c.Host || strings.Contains(c.Problem, " on "+cause.Host+" "))
+		return unreached && (cause.Host == c.Host || strings.Contains(c.Problem, " on "+cause.Host+" ")) ||
+			cause.Host == c.Host && strings.Contains(c.Problem, "pods cannot be reached from")
 	case "checkpoint": // the kubelet is down
 		cause.Check = "service"
 	}
