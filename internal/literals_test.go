@@ -35,9 +35,9 @@ var osPaths = []string{
 	"/etc/apt", "/etc/dnf", "/etc/yum.repos.d", "/usr/share/keyrings",
 	"/usr/local/share/ca-certificates", "/etc/pki/ca-trust", "/etc/pki/trust", // trust stores
 	"/run/netns", "/run/systemd",
-	"/var/lib/docker",                    // Docker may share the container runtime
-	"/var/run/cri-dockerd.sock",          // another runtime
-	"/etc/coredns", "/etc/kubernetes-ca", // inside a pod
+	"/var/lib/docker",                                             // Docker may share the container runtime
+	"/var/run/cri-dockerd.sock",                                   // another runtime
+	"/etc/coredns", "/etc/kubernetes-ca", "/tmp/iptables-backend", // inside a pod
 	"/etc/quorate/lb.yaml", // the default of quorate-lb's flag
 	"/run/quorate-lb/leaving",
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"maps"
 	"os"
 	"strings"
 	"testing"
@@ -34,7 +35,11 @@ func TestAcceptanceRefuses(t *testing.T) {
 		var hosts []*hosttest.Fake
 		connect = func(config host.Config) host.Host {
 			h := hosttest.New(config.Name)
-			h.Handle(hosttest.Frames(map[string]map[string]string{"w1": c.worker}[config.Name]), "sh")
+			frames := map[string]string{"cluster": ""}
+			if config.Name == "w1" {
+				maps.Copy(frames, c.worker)
+			}
+			h.Handle(hosttest.Frames(frames), "sh")
 			hosts = append(hosts, h)
 			return h
 		}

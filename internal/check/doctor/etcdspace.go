@@ -69,12 +69,16 @@ func (s *Seen) makeRoom(st etcd.Status) string {
 	const disarm = "`quorate etcd alarm disarm`"
 	compact := "run `quorate etcd defrag --compact" + outage + "`, then " + disarm
 	remove := "delete objects that you do not need (a namespace cannot be deleted until writes work), " + compact
+	apply := "`quorate apply`"
+	if outage != "" {
+		apply = "`quorate apply --accept-outage`"
+	}
 	quota := 2 * max(st.DBSize, st.Quota)
 	switch w, origins := s.Have.Writes, s.Have.Origins; {
 	case w.CanDisarm && w.AwaitQuota.IsEmpty():
 		return "run " + disarm
 	case w.CanDisarm:
-		return "run `quorate apply" + outage + "`, which disarms the alarm once etcd has the quota in the cluster file"
+		return "run " + apply + ", which disarms the alarm once etcd has the quota in the cluster file"
 	case s.usage.complete && s.usage.total() < st.DBSize/2: // the rest is history and free pages
 		return compact
 	case origins.Cloned(model.Etcd) || origins.EtcdUnmanaged():
@@ -82,8 +86,8 @@ func (s *Seen) makeRoom(st etcd.Status) string {
 	case st.DBSize > largestQuota*3/4:
 		return remove
 	}
-	return fmt.Sprintf("set quota-backend-bytes: \"%d\" in spec.components.etcd.extraArgs, and run `quorate apply%s`; or %s",
-		min(quota, largestQuota), outage, remove)
+	return fmt.Sprintf("set quota-backend-bytes: \"%d\" in spec.components.etcd.extraArgs, and run %s; or %s",
+		min(quota, largestQuota), apply, remove)
 }
 
 func (u etcdUsage) total() (bytes int64) {

@@ -16,7 +16,9 @@ const historyKey = "revisions.json"
 // StoredFile is like Kept, and also returns the file's history.
 func (c *Client) StoredFile(ctx context.Context) (s revision.Stored, left []Departed, err error) {
 	var m corev1.ConfigMap
-	if err := c.get(ctx, clusterPath, &m); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := c.get(ctx, clusterPath, &m); errors.Is(err, fs.ErrNotExist) {
+		return s, nil, nil
+	} else if err != nil {
 		return s, nil, err
 	}
 	for _, f := range m.ManagedFields {

@@ -106,9 +106,9 @@ func TestFileStoredByAnEarlierRelease(t *testing.T) {
 
 func TestDirectoryOfACopyIsNoChange(t *testing.T) {
 	const text = "spec: {patchesFolder: /ann/patches, network: {cni: /ann/cni.yaml}, loadBalancer: {vip: {passwordFile: /ann/vrrp}}}"
-	s := Stored{File: []byte(text), Written: hour(2)}
+	s, bob := Stored{File: []byte(text), Written: hour(2)}, Source{User: "bob", Modified: hour(1)}
 	for word, older := range map[string]bool{"ann": false, "cni.yaml": true} {
-		if got := s.Compare([]byte(strings.ReplaceAll(text, word, "bob")), Source{Modified: hour(1)}); (got.Evidence != "") != older {
+		if got := s.Compare([]byte(strings.ReplaceAll(text, word, "bob")), bob); (got.Evidence != "") != older {
 			t.Errorf("with %s replaced: %q", word, got)
 		}
 	}

@@ -14,7 +14,9 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-func TestShellcheck(t *testing.T) { shelltest.Check(t, layout.Systemd().Script(surveyText+updateText)) }
+func TestShellcheck(t *testing.T) {
+	shelltest.Check(t, layout.Systemd().Script(surveyText+updateText))
+}
 
 // sandbox is a directory that testdata/host.sh has set up.
 type sandbox struct {

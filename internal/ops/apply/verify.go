@@ -30,7 +30,7 @@ type PodNetworkError struct{ Problems finding.List }
 
 func (e PodNetworkError) Error() string {
 	return "the pod network check failed:\n" + finding.Text(e.Problems) +
-		"To accept these nodes as they are, pass --ignore-host-checks " + podnetwork.Check + " to apply"
+		"To accept these nodes as they are, run quorate apply with --ignore-host-checks " + podnetwork.Check
 }
 
 // UnverifiedError means that the hosts were changed as planned, but the pod network check failed or could not be run.

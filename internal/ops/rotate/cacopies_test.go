@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
@@ -25,7 +26,8 @@ func TestFailedSearchForCopies(t *testing.T) {
 		Goal: &goal.Goal{Hosts: map[model.HostID]*goal.Host{"w1": {}}}}
 	ob.Have.Put("w1", model.Host{Roles: model.Worker})
 	for _, newKey := range []bool{true, false} {
-		notes, err := otherCopies(t.Context(), map[model.HostID]host.Host{"w1": timingOut{}}, ob, model.CAKeys[:1], newKey, nil, nil)
+		notes, err := otherCopies(t.Context(), map[model.HostID]host.Host{"w1": timingOut{}}, ob, model.CAKeys[:1], newKey, nil,
+			func(pki.Signer) string { return "" })
 		if _, refused := errors.AsType[RefusedError](err); refused != newKey || (len(notes) == 0) != newKey {
 			t.Errorf("new key %t: %q, %v", newKey, notes, err)
 		}

@@ -13,7 +13,8 @@ import (
 // newerOptions has, by file, the first option of a command that CentOS 7 would reject, and that never runs there.
 var newerOptions = map[string]string{
 	"unit.sh": "--collect", "gatepod.sh": "--collect", "recover.sh": "'-f'", // in a branch for current hosts
-	"retireshared.sh": "--collect", // HAProxy is refused on old hosts
+	"processes.sh":    "--http2-prior-knowledge", // only if curl lists that feature
+	"retireshared.sh": "--collect",               // HAProxy is refused on old hosts
 }
 
 var (

@@ -1,0 +1,12 @@
+package unit
+
+import (
+	"testing"
+
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/util/shelltest"
+)
+
+func TestShellcheck(t *testing.T) {
+	shelltest.Check(t, layout.Systemd().Script(prunePulls))
+}
