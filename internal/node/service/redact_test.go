@@ -75,7 +75,9 @@ func TestManifestStyles(t *testing.T) {
 	} {
 		testenv.WriteFile(t, at.Kubelet.Manifests+"/kube-apiserver.yaml", text, 0o600)
 		out := testenv.Output(t, exec.Command("sh", "-euc", at.Script(Where(at)+`printf %s "$at_api"`)))
-		read := func(text string) string { return AdoptedPods{}.compared(want, manifestOf(text, "")).flags["bind-address"] }
+		read := func(text string) string {
+			return AdoptedPods{}.compared(want, manifestOf(text, "")).flags["bind-address"]
+		}
 		pod, err := testenv.Must(edit.ReadPod(text)).Set("bind-address", "192.0.2.2")
 		if string(out) != "192.0.2.1" || read(text) != "192.0.2.1" || err != nil || read(pod.Text()) != "192.0.2.2" {
 			t.Errorf("%s\nis read as %q and %q, and edited to %v\n%s", text, out, read(text), err, pod.Text())
