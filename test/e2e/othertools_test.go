@@ -19,6 +19,7 @@ import (
 func testOtherTools(t *testing.T, c *cluster) {
 	sudo := sudoRS(t)
 	for _, h := range c.of("") {
+		c.debian(t, h, "libmpfr6", "libreadline8", "libsigsegv2") // dpkg needs them first
 		c.debian(t, h, "gawk")
 		c.send(t, h, sudo, "/usr/bin/sudo")
 		c.on(t, h, `set -e; chmod 4755 /usr/bin/sudo

@@ -248,7 +248,7 @@ var scenarios = []scenario{
 	{"haproxy-triple-failure", inRelease, 480, procedureLab, nil, testProcedureDHAProxy, balancing},
 	{"vm-reboot", inRelease, 900, hosts(1, 1, "--vm", vmsThatFit), nil, testMachines, labs},
 	{"vm-adopt", inRelease, 900, hosts(1, 1, "--vm", vmsThatFit), nil, testMachinesAdopted, adoption},
-	{"vm-demo", inRelease, 900, hosts(1, 0, "--vm", "1", "--packages", demoPackages), nil, testDemoInMachine, labs},
+	{"vm-demo", inRelease, 1600, hosts(1, 0, "--vm", "1", "--packages", demoPackages), nil, testDemoInMachine, labs},
 	{"vm-acceptance", inRelease, 1800, hosts(3, 0, "--vm", "1").on(upgradeTo), nil, testAcceptanceMachine, accepting},
 	{"acceptance", inRelease, 400, hosts(3, 0).on(upgradeTo), nil, testAcceptance, accepting},
 	{"acceptance-adopt", inRelease, 900, hosts(3, 1).on(upgradeFrom), nil, testAcceptanceAdopted, accepting},

@@ -47,7 +47,7 @@ for c; do
 	fi
 	# An empty gRPC request for each version of CRI. The status 12 means that the service does not exist.
 	frame "cri"
-	curl -V | grep -qw HTTP2 || continue # on an old host, only the configuration is checked
+	curl -V --noproxy '*' | grep -qw HTTP2 || continue # on an old host, only the configuration is checked
 	for api in v1 v1alpha2; do
 		printf '\0\0\0\0\0' | curl -qs --noproxy '*' -m 1 --http2-prior-knowledge --unix-socket $AT_CONTAINERD_SOCKET -D - -o /dev/null \
 			-H 'content-type: application/grpc' --data-binary @- "http://localhost/runtime.$api.RuntimeService/Version" 2>/dev/null |

@@ -253,7 +253,7 @@ type Volume struct {
 // Artifacts says where binaries and images come from.
 type Artifacts struct {
 	// Where binaries and images come from. auto: the local store, then a bundle next to this file, then upstream if it
-	// responds within 3 s, then conda-forge's Kubernetes if micromamba, mamba or conda is installed, then modules; modules:
+	// responds within 8 s, then conda-forge's Kubernetes if micromamba, mamba or conda is installed, then modules; modules:
 	// built on this machine from Go modules; upstream: the projects' own downloads; debian: auto plus Debian's builds, for labs.
 	Source string `json:"source,omitempty" enum:"auto,modules,upstream,debian" default:"auto"`
 	// Mirror URLs, by the host they replace; docker.io, ghcr.io and quay.io serve the images of network plugins.
