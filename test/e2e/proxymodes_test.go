@@ -23,6 +23,7 @@ func testAdoptedIPTables(t *testing.T, c *cluster) {
 update-alternatives --set ip6tables /usr/sbin/ip6tables-legacy`)
 	}
 	t.Setenv("PROXY_MODE", "iptables")
+	c.only(t, "cp1", "w1")
 	c.adopted(t, "", "cp1", "w1")
 	c.growsBehindBuiltin(t)
 	c.joins(t, "cp3", spec.RoleControlPlane)
@@ -52,6 +53,7 @@ func testAdoptedIPVS(t *testing.T, c *cluster) {
 	kubectl := func(args ...string) string {
 		return c.on(t, "cp2", `kubectl --kubeconfig=/etc/kubernetes/admin.conf "$@"`, args...)
 	}
+	c.only(t, "cp2")
 	c.foreign(t, "kubeadm.sh", "cp2")
 	ipvsOnFirstHost(kubectl)
 	c.useFile(t, "cluster.yaml", run(t, c.dir, "adopt", "--host", "root@"+c.address(t, "cp2"), "--ssh-key", c.KeyFile,
