@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Updates the data of internal/config/release from the projects' Go modules: the newest patch of each minor, the types of flags
 # and of configuration fields, the feature gates, kinds and flags that each minor has removed, and the components of a new minor.
+# Afterwards, run quorate artifacts build --source modules on a file from quorate init: a proxy may lack the dependencies of a version.
 set -euo pipefail
 export LC_ALL=C
 containerd=2.3 # the long-term release that new clusters get; the earlier ones count as unmaintained

@@ -11,7 +11,7 @@ spec:
   # The newest patch releases that quorate knew when it wrote this file; quorate status reports
   # newer ones. Components that are listed here keep their version when you upgrade Kubernetes.
   artifacts:
-    versions: {etcd: 3.7.5, containerd: 2.3.9, runc: 1.5.4}
+    versions: {etcd: 3.7.5, containerd: 2.3.8, runc: 1.5.4}
 
   # The name and port that all clients use to reach the API servers. On every host it resolves
   # to the node-local load balancer; for external clients, point it to one or more control
