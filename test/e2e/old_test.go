@@ -138,5 +138,5 @@ func testOldInPlace(t *testing.T, c *cluster) {
 	c.restoresInPlace(t, "cp1")
 	c.plan(t).want(t, 3).says(t, "Docker") // the file still asks for 1.25
 	c.version(t, "v1.23.6")
-	c.nothingToDo(t)
+	c.converge(t) // stores the edited file, and needs no outage
 }

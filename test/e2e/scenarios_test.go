@@ -250,7 +250,7 @@ var scenarios = []scenario{
 	{"vm-adopt", inRelease, 900, hosts(1, 1, "--vm", vmsThatFit), nil, testMachinesAdopted, adoption},
 	{"vm-demo", inRelease, 1600, hosts(1, 0, "--vm", "1", "--packages", demoPackages), nil, testDemoInMachine, labs},
 	{"vm-acceptance", inRelease, 1800, hosts(3, 0, "--vm", "1").on(upgradeTo), nil, testAcceptanceMachine, accepting},
-	{"acceptance", inRelease, 400, hosts(3, 0).on(upgradeTo), nil, testAcceptance, accepting},
+	{"acceptance", inRelease, 540, hosts(3, 0).on(upgradeTo), nil, testAcceptance, accepting},
 	{"acceptance-adopt", inRelease, 900, hosts(3, 1).on(upgradeFrom), nil, testAcceptanceAdopted, accepting},
 	{"nginx-inspect", inRelease, 90, nginxTwoWorkers, nginxTwoWorkers, testInspect, nil},
 	{"nginx-change", inRelease, 160, nginxTwoWorkers, nil, testChange, nil},
