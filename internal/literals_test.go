@@ -34,7 +34,7 @@ var osPaths = []string{
 	"/etc/nginx", "/etc/haproxy", "/etc/keepalived", // distribution defaults
 	"/etc/apt", "/etc/dnf", "/etc/yum.repos.d", "/usr/share/keyrings",
 	"/usr/local/share/ca-certificates", "/etc/pki/ca-trust", "/etc/pki/trust", // trust stores
-	"/run/netns", "/run/systemd",
+	"/run/netns", "/run/systemd", "/run/reboot-required", "/etc/docker",
 	"/var/lib/docker",                                             // Docker may share the container runtime
 	"/var/run/cri-dockerd.sock",                                   // another runtime
 	"/etc/coredns", "/etc/kubernetes-ca", "/tmp/iptables-backend", // inside a pod

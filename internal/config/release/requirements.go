@@ -5,6 +5,7 @@ const (
 	DeprecatedAPIMetric Since = 19
 	NoBetaIngress       Since = 22
 	ValidEtcdAuthority  Since = 24 // see EtcdMayReject
+	StableCgroupV2      Since = 25
 	OnlyCRIv1           Since = 26
 	NoGitRepoVolumes    Since = 33
 	StrictStaticPods    Since = 34 // they must not refer to API objects

@@ -26,7 +26,7 @@ func (f Fetcher) EtcdTools(ctx context.Context, a goal.Artifacts) (goal.Artifact
 			built.FallbackEtcdutl = f.fallbackEtcdutl(ctx, a.Versions, arch)
 			continue
 		}
-		files, err := f.binaries(ctx, a.Versions, arch, names)
+		files, err := f.Binaries(ctx, a.Versions, arch, names)
 		if err != nil {
 			return a, err
 		}
@@ -67,10 +67,11 @@ func fill(b *goal.Built, files ...artifact.File) {
 
 func (f Fetcher) fallbackEtcdutl(ctx context.Context, v artifact.Versions, arch string) func() ([]artifact.File, error) {
 	v.Etcd = release.FallbackEtcdutl
-	return sync.OnceValues(func() ([]artifact.File, error) { return f.binaries(ctx, v, arch, []string{"etcdutl"}) })
+	return sync.OnceValues(func() ([]artifact.File, error) { return f.Binaries(ctx, v, arch, []string{"etcdutl"}) })
 }
 
-func (f Fetcher) binaries(ctx context.Context, v artifact.Versions, arch string, names []string) ([]artifact.File, error) {
+// Binaries fetches single binaries into the store.
+func (f Fetcher) Binaries(ctx context.Context, v artifact.Versions, arch string, names []string) ([]artifact.File, error) {
 	store, err := artifact.OpenStore("")
 	if err != nil {
 		return nil, err

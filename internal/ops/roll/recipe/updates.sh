@@ -1,0 +1,83 @@
+# protected prints the packages that keep their versions, as patterns.
+protected() {
+	printf '%s\n' kubelet kubeadm kubectl 'kubernetes*' 'kube-*' cri-tools etcd 'etcd-*'
+	# An update could bring containerd 2 to a kubelet that cannot use it, or overwrite the binaries of the recipe containerd-2.
+	if { [ $runtime = containerd ] && older "$kubernetes" $CRI_V1; } || [ -e "${dir%/*}/containerd-2/go-back" ]; then echo 'containerd*'; fi
+	# dockershim asks for an API version that current releases of Docker reject.
+	[ -z "${dockershim:-}" ] || printf '%s\n' 'docker*' 'moby-*'
+}
+only_protected() { grep -E "^($(protected | sed 's/\*/[^ ]*/' | paste -s -d '|')) " || true; }
+
+installed() {
+	if [ "$manager" = apt-get ]; then
+		dpkg-query -W -f '${db:Status-Abbrev} ${Package} ${Version}\n' | awk '$1 !~ /^.[nc]/ { print $2, $3 }'
+	else
+		rpm -qa --qf '%{NAME} %{VERSION}-%{RELEASE}\n'
+	fi | sort
+}
+
+# run_apt pins the protected packages for one command. Holds would outlast an interruption.
+run_apt() {
+	{
+		installed | only_protected | awk '{ printf "Package: %s\nPin: version %s\nPin-Priority: 32000\n\n", $1, $2 }'
+		cat /etc/apt/preferences 2>/dev/null || true
+	} >"$work/preferences"
+	apt-get -q -o "Dir::Etc::Preferences=$work/preferences" -o "Dir::State::Lists=$work/lists" -o Dir::Cache::pkgcache= \
+		-o Dir::Cache::srcpkgcache= -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@"
+}
+run_yum() { "$manager" "--exclude=$(protected | paste -s -d ,)" "$@"; }
+
+# count_updates sets $count. apt gets package lists of its own, so that a check leaves the host's as they are.
+count_updates() {
+	if [ "$manager" = apt-get ]; then
+		mkdir -p "$work/lists/partial"
+		if ! run_apt update >"$work/out" 2>&1 || grep -q '^W: Failed to fetch' "$work/out"; then
+			die "apt-get update failed; repair or remove the repository: $(grep '^[EW]:' "$work/out")"
+		fi
+		run_apt -s --with-new-pkgs upgrade >"$work/out" || unfinished || die "apt-get cannot upgrade this host; repair its packages first"
+		count=$(grep -c '^Inst ' "$work/out") || true
+	else
+		status=0
+		run_yum -q --setopt=metadata_expire=0 check-update >"$work/out" || status=$?
+		case $status in 0) count=0 ;; 100) count=$(grep -cE '^[^ ]+\.' "$work/out") ;; *) die "$manager check-update failed" ;; esac
+	fi
+}
+
+needs_reboot() {
+	[ ! -e /run/reboot-required ] || return 0
+	# Debian and minimal installations do not create that file.
+	booted=$(sed -n 's/^btime //p' /proc/stat)
+	[ -z "$(find /boot/ -maxdepth 1 -name 'vmlinu*' -type f -newerct "@$booted" 2>/dev/null)" ] || return 0
+	has needs-restarting && needs-restarting -r 2>&1 | grep -q 'Reboot is required'
+}
+
+check() {
+	for manager in apt-get dnf yum ''; do ! has "$manager" || break; done
+	[ -n "$manager" ] || die "it has none of apt-get, dnf and yum"
+	work=$(mktemp -d)
+	trap 'rm -rf "$work"' EXIT
+	chmod 755 "$work" # apt downloads as another user
+	count_updates
+	[ "$count" != 0 ] || unfinished || needs_reboot || nothing_to_do "it has no updates"
+	echo "packages to update: $count"
+}
+
+change() {
+	export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 UCF_FORCE_CONFFOLD=1
+	[ -e "$dir/unfinished/listed" ] || { installed >"$dir/before"; sync; touch "$dir/unfinished/listed"; }
+	pinned=$(installed | only_protected)
+	if [ "$manager" = apt-get ]; then
+		dpkg --force-confdef --force-confold --configure -a || true # after an interruption; apt-get repairs or reports the rest
+		run_apt -y --no-remove --fix-broken install
+		run_apt -y --with-new-pkgs upgrade
+	else
+		! has yum-complete-transaction || yum-complete-transaction -y
+		run_yum -y upgrade
+	fi
+	[ "$pinned" = "$(installed | only_protected)" ] || die "$manager changed a package that it was told to keep; they were:" $pinned
+	if needs_reboot || installed | comm -13 "$dir/before" - | grep -qE '^(libc6|glibc|systemd|dbus|libssl[^ ]*|openssl-libs) '; then
+		want_reboot
+	fi
+}
+
+verify() { :; } # the package manager has reported the result
