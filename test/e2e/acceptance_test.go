@@ -42,6 +42,7 @@ kill -9 $!; cat killed.log`, program, c.File, upgradeFrom)
 // the test cuts it off and probes from a container. An emulated API server needs the longer gap.
 func testAcceptanceMachine(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.Upgrade.Drain = new(false) // draining would start more pods on the VM
 		f.Spec.Hosts[0].Name = "vm"
 		f.Spec.Hosts = slices.Concat(f.Spec.Hosts[1:], f.Spec.Hosts[:1])
 	})

@@ -11,6 +11,9 @@ import (
 	"quorate.dev/quorate/internal/ops/drill"
 )
 
+// judged are the measures that decide whether the failover passes.
+var judged = []drill.Measure{drill.Reads, drill.Writes, drill.PodAPI}
+
 // failOver makes the subject the etcd leader, and cuts it off. It retries only until the fault is injected.
 func (t *Test) failOver(ctx context.Context) (string, error) {
 	var d drill.Drill
@@ -26,7 +29,7 @@ func (t *Test) failOver(ctx context.Context) (string, error) {
 		}
 		// A benchmark is not stopped when slow hosts exceed a prediction, so that MaxGap decides.
 		r := drill.Runner{Engine: s.Engine, File: s.File, Hosts: s.Hosts, Say: t.Say,
-			Benchmark: &drill.Benchmark{Prepare: func([]drill.Fault) ([]drill.Route, error) { return nil, nil }}}
+			Benchmark: &drill.Benchmark{MaxWait: t.MaxGap, Required: judged}}
 		if d, failed = r.Run(locked, "cut@"+t.subject()); d.Verdict == "" {
 			return failed
 		}
@@ -63,7 +66,7 @@ func (s Session) makeLeader(ctx context.Context, id model.HostID) error {
 // judgeDrill requires that clients and pods had the API back within limit, and while the host was still cut off.
 func judgeDrill(d drill.Drill, limit time.Duration) (_ string, err error) {
 	var measured []string
-	for _, m := range []drill.Measure{drill.Reads, drill.Writes, drill.PodAPI} {
+	for _, m := range judged {
 		f := d.Figure(m)
 		if f == nil || f.Measured == nil {
 			err = errors.Join(err, fmt.Errorf("%s could not be measured", m))

@@ -309,3 +309,17 @@ func TestHostWithCPUPressureIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowHostsAreStableOnlyIfAllowed(t *testing.T) {
+	const period = 3 * time.Second
+	for maxWait, want := range map[time.Duration]bool{0: false, time.Minute: true} {
+		p := &probes{maxWait: maxWait}
+		slow, _ := p.lane(Reads, "slow"), p.lane(Writes, "silent")
+		for at := time.Duration(0); at < period/2; at += every {
+			slow.Add(at, at+period/2, nil)
+		}
+		if slow, silent := p.lanes[0].stable(0, period), p.lanes[1].stable(0, period); slow != want || silent {
+			t.Errorf("with %s: the slow lane is stable: %t, the silent one: %t", maxWait, slow, silent)
+		}
+	}
+}

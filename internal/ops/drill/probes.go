@@ -38,6 +38,8 @@ type probes struct {
 	lanes []lane
 	extra []lane // for a benchmark's routes: recorded, but not evaluated
 
+	maxWait time.Duration // see Benchmark.MaxWait
+
 	ctx     context.Context
 	cancel  context.CancelFunc
 	group   sync.WaitGroup
@@ -49,7 +51,8 @@ type probes struct {
 // lane is a series of requests and the measure that it contributes to.
 type lane struct {
 	*traffic.Series
-	of Measure
+	of      Measure
+	maxWait time.Duration
 }
 
 // gap returns the lane's measurement. A Service spreads requests over its backends, so only some of them fail.
@@ -65,7 +68,7 @@ func (l lane) stable(from, to time.Duration) bool {
 	if l.of == Leadership { // a lease is renewed only periodically
 		return l.Lane(max(from, to-renewal), to).Requests > 0
 	}
-	return l.LongestFailure(from, to) == 0 && l.Wait(from, to) < min(time.Second, (to-from)*2/3)
+	return l.LongestFailure(from, to) == 0 && l.Wait(from, to) < min(max(time.Second, l.maxWait), (to-from)*2/3)
 }
 
 func (p *probes) now() time.Duration { return time.Since(p.epoch) }
@@ -78,7 +81,7 @@ func (p *probes) lane(of Measure, name string) *traffic.Series {
 	case Writes, Watch, PodWatch, Service, Leadership, PodRecovery:
 		s.Every = every * 2
 	}
-	p.lanes = append(p.lanes, lane{s, of})
+	p.lanes = append(p.lanes, lane{s, of, p.maxWait})
 	return s
 }
 

@@ -38,10 +38,14 @@ type Runner struct {
 
 // Benchmark extends a drill for use in a lab. A benchmark is never stopped early.
 type Benchmark struct {
-	// Prepare is called before the probes start, and returns more routes to probe. No prediction or budget applies to them.
+	// Prepare, if not nil, is called before the probes start, and returns more routes to probe. No prediction or budget applies to them.
 	Prepare func([]Fault) ([]Route, error)
 	// Hold, if not nil, injects a different fault on the host, calls made, and undoes the fault when ctx ends.
 	Hold func(ctx context.Context, host model.HostID, made func()) error
+	// MaxWait raises how long clients of a healthy cluster may wait, from one second to at most two thirds of the period examined.
+	MaxWait time.Duration
+	// Required are more measures whose probes must succeed before a fault is injected.
+	Required []Measure
 }
 
 const (
@@ -126,6 +130,9 @@ func (t *trial) prepare(ctx context.Context) error {
 		return err
 	}
 	t.api = api
+	if t.Benchmark != nil {
+		t.maxWait = t.Benchmark.MaxWait
+	}
 	c, unplaced := placeCanary(ctx, api, t.setup, t.faults)
 	if unplaced != nil {
 		t.Notes = append(t.Notes, "workloads were not probed: "+unplaced.Error())
@@ -133,7 +140,7 @@ func (t *trial) prepare(ctx context.Context) error {
 		t.workloads(t.setup, c)
 	}
 	var extra []Route
-	if t.Benchmark != nil {
+	if t.Benchmark != nil && t.Benchmark.Prepare != nil {
 		if extra, err = t.Benchmark.Prepare(t.faults); err != nil {
 			return err
 		}
@@ -174,7 +181,7 @@ func (t *trial) settle(ctx context.Context) error {
 	for i, l := range slices.Backward(t.lanes) {
 		if t.now()-since < settleLimit || !uneasy(l) {
 			continue
-		} else if slices.Contains(clients, l.of) {
+		} else if slices.Contains(clients, l.of) || t.Benchmark != nil && slices.Contains(t.Benchmark.Required, l.of) {
 			return RefusedError{fmt.Errorf("requests from %s fail or are slow even without a fault (%s); next: quorate doctor", t.From, l.Name)}
 		}
 		t.Notes = append(t.Notes, fmt.Sprintf("%s was not measured: from %s it fails even without a fault", l.Name, t.From))
