@@ -174,6 +174,14 @@ type Host struct {
 	// KubeletServer is the server in an adopted kubelet's kubeconfig. For a kubelet that quorate installed, the server is part
 	// of its running state.
 	KubeletServer Known[string]
+
+	KubeletSettings KubeletSettings // observed state only
+}
+
+// KubeletSettings is how an adopted kubelet differs from the cluster file.
+type KubeletSettings struct {
+	Due        Set[string] // the fields and flags that have yet to change
+	Unverified bool        // a change has been neither verified nor rolled back
 }
 
 // LocalLBs are the components that can be a node-local load balancer.

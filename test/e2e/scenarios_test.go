@@ -194,6 +194,7 @@ var scenarios = []scenario{
 	{"units-styles", inRelease, 150, hosts(3, 1), nil, testUnitsStyles, handWritten},
 	{"adopt-pulls", inRelease, 200, hosts(1, 1), nil, testAdoptPulls, adoption},
 	{"image-pulls", inRelease, 150, hosts(1, 0), nil, testImagePulls, artifacts},
+	{"adopt-settings", inRelease, 150, byKubeadm, nil, testAdoptSettings, adoption},
 	{"adopt-styles", inRelease, 120, byKubeadm, nil, testAdoptStyles, adoption},
 	{"units-named-by-address", inRelease, 120, hosts(1, 2), nil, testUnitsNamedByAddress, handWritten},
 	{"adopt-hand-tuned", inRelease, 200, byKubeadm, nil, testAdoptHandTuned, adoption},

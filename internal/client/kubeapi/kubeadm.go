@@ -2,10 +2,13 @@ package kubeapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/util/retry"
+	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/config/release"
 )
@@ -60,4 +63,28 @@ func KubeletConfigMap(version string) string {
 		return "kubelet-config"
 	}
 	return "kubelet-config-" + release.Series(version)
+}
+
+// KubeletKey is the key of the configuration in that ConfigMap.
+const KubeletKey = "kubelet"
+
+// KubeletConfigurations returns the kubelet configurations that go with kubeadm's ClusterConfiguration, by the name of their ConfigMap.
+// A feature gate selects the name in some versions, so both are tried.
+func (c *Client) KubeletConfigurations(ctx context.Context, cluster []byte) (map[string]string, error) {
+	names := []string{"kubelet-config"}
+	var of struct{ KubernetesVersion string }
+	if yaml.Unmarshal(cluster, &of) == nil && !release.Recent.In(of.KubernetesVersion) {
+		names = append(names, "kubelet-config-"+release.Series(of.KubernetesVersion))
+	}
+	configs := map[string]string{}
+	for _, name := range names {
+		data, err := c.ConfigMap(ctx, "kube-system", name)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		if data[KubeletKey] != "" {
+			configs[name] = data[KubeletKey]
+		}
+	}
+	return configs, nil
 }

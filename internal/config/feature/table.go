@@ -39,7 +39,6 @@ const (
 	Components      Feature = "`components`"
 	EtcdSettings    Feature = "`components.etcd`"
 	ProxySettings   Feature = "`components.kube-proxy`"
-	NodeSettings    Feature = "`components.kubelet` and `components.kube-proxy`" // takes the component
 	EnvsAndVolumes  Feature = "`extraEnvs` and `extraVolumes`"
 	Volumes         Feature = "`extraVolumes`"
 	EtcdVolumes     Feature = "`extraVolumes` for etcd"
@@ -87,8 +86,7 @@ var Table = []Kind{
 		EtcdOnlyMember: "an adopted cluster cannot have an etcd-only member yet",
 	}},
 	{"Adopted from kubeadm", model.Origins.AdoptedKubeadm, map[Feature]string{
-		NodeSettings:   "the %s of an adopted cluster keeps its existing configuration",
-		EnvsAndVolumes: "environment and volumes of an adopted control plane cannot be changed here",
+		EnvsAndVolumes: "environment and volumes of an adopted component cannot be changed here",
 	}},
 	{"Adopted from kubeadm, with etcd as a systemd unit", etcdBesidePods, map[Feature]string{
 		EtcdSettings: noEtcdSettings,

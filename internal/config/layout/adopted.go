@@ -65,3 +65,9 @@ func (p PKI) moved(dir string) PKI {
 
 // RootKubeconfig is where a cluster without kubeadm's admin.conf usually has an administrator's credentials.
 const RootKubeconfig = "/root/.kube/config"
+
+// KubeletEdited lists the fields of an adopted kubelet's configuration that quorate has changed.
+func (o Own) KubeletEdited() string { return o.Config + "/kubelet-edited" }
+
+// KubeletRollback lists the files to restore, until an adopted kubelet has stayed up with new settings.
+func (o Own) KubeletRollback() string { return o.Config + "/kubelet-rollback" }

@@ -53,7 +53,8 @@ spec:
 		{"  hosts:\n", external + "hosts: [cp1, e1]}\n  hosts:\n" + e1, ""},
 		{"  hosts:\n", external + "hosts: [cp1]}\n  hosts:\n" + e1, "e1 would become a member of an unmanaged etcd cluster"},
 		{"  network:", "  components: {kube-apiserver: {extraArgs: {event-ttl: 2h, profiling: []}}}\n  network:", ""},
-		{"  network:", "  components: {kubelet: {extraArgs: {v: \"4\"}}}\n  network:", "keeps its existing configuration"},
+		{"  network:", "  components: {kubelet: {extraArgs: {v: \"4\"}}}\n  network:", ""},
+		{"  network:", "  components: {kubelet: {extraEnvs: [{name: A, value: b}]}}\n  network:", "cannot be changed here"},
 		{"  network:", "  components: {kube-apiserver: {extraEnvs: [{name: A}]}}\n  network:", "environment and volumes"},
 	} {
 		text := strings.Replace(file, c.old, c.new, 1)

@@ -68,9 +68,6 @@ func validateComponentFeatures(r *report, s Spec) {
 		}
 		if name == "kube-proxy" && (envsOrVolumes || len(settings.ExtraArgs) > 0) {
 			r.require(feature.ProxySettings, path, "fields of spec.kubeProxyConfiguration")
-		}
-		if name == "kubelet" || name == "kube-proxy" {
-			r.require(feature.NodeSettings, path, whereItWasSet, name)
 		} else if envsOrVolumes {
 			r.require(feature.EnvsAndVolumes, path, "only extraArgs")
 		}

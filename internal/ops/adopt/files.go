@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
+	"quorate.dev/quorate/internal/render/kubeletconfig"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -137,7 +138,7 @@ func (s *Seen) readKubeletFiles(ctx context.Context, h host.Host) error {
 		}
 	}
 	s.Server, _ = kubeconfig.Server([]byte(files[own])) // a host that is not a node has none
-	s.Kubelet, s.KubeletErr = effectiveKubelet(layers, s.flags("kubelet"))
+	s.Kubelet, s.KubeletErr = kubeletconfig.Effective(layers, s.flags("kubelet"))
 	dir, _ := s.Kubelet["staticPodPath"].(string)
 	s.ManifestDir = path.Clean(cmp.Or(edit.Resolve(path.Dir(config), dir), at.Kubelet.Manifests))
 	return nil

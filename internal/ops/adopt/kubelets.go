@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/render/kubeletconfig"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -31,7 +32,7 @@ var perHost = []string{"apiVersion", "kind", "address", "port", "healthzBindAddr
 var preparedCgroups = []string{"cgroupRoot", "kubeReservedCgroup", "systemReservedCgroup", "systemCgroups"}
 
 // kubelets records the kubelet configuration for new nodes: the most common one among the workers, or among all nodes if there are no
-// workers. Adopted kubelets keep their own.
+// workers. Adopted kubelets keep their own until a field is edited.
 func (m *maker) kubelets() {
 	for _, x := range lists.Where(m.nodes(), func(x Machine) bool { return x.Seen.KubeletErr != nil }) {
 		m.note(x.Name, "the kubelet's configuration cannot be parsed: %v", "it is not used as a model for new nodes", x.Seen.KubeletErr)
@@ -86,7 +87,7 @@ func (m *maker) modelKubelet(nodes []Machine) Machine {
 		}
 	}
 	lost := lists.Where(slices.Sorted(maps.Keys(best.Seen.flags("kubelet"))), func(flag string) bool {
-		_, carried := kubeletField(flag)
+		_, carried := kubeletconfig.Field(flag)
 		return !carried && !slices.Contains(kubeletFlags, flag) && !slices.Contains(routineKubeletFlags, flag)
 	})
 	if len(lost) > 0 {

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/render/kubeletconfig"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -228,7 +229,7 @@ evictionHard: {nodefs.available: 1%}
 featureGates: {A: true}
 noSuchField: 1
 `
-	config, err := effectiveKubelet([]string{file, "kubeReserved: {cpu: 200m}\npodPidsLimit: 6\n"}, flagsOf(strings.Fields(
+	config, err := kubeletconfig.Effective([]string{file, "kubeReserved: {cpu: 200m}\npodPidsLimit: 6\n"}, flagsOf(strings.Fields(
 		"kubelet --pod-max-pids=7 --cluster-dns=169.254.25.10 --eviction-hard=memory.available<5% --feature-gates=B=false --node-ip=10.0.0.21")))
 	if err != nil {
 		t.Fatal(err)

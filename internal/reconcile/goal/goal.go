@@ -71,6 +71,8 @@ type Goal struct {
 	Queried []model.HostID
 	// Moves are the address changes that files which quorate does not render must follow. The observation sets them.
 	Moves clone.Moves
+	// KubeletFields are the fields of spec.kubeletConfiguration that apply to adopted kubelets. The observation sets them.
+	KubeletFields []string
 
 	// controlPlanes and members are all control plane nodes and etcd hosts in the file. Base omits those that may return with stale data.
 	controlPlanes, members []topology.Node
@@ -168,6 +170,9 @@ func (g *Goal) Clone() *Goal {
 
 // ClusterAddon is the add-on that stores the applied file in the cluster, so that quorate can continue from any machine.
 const ClusterAddon = "cluster"
+
+// KubeletAddon is the kubelet configuration that kubeadm stores in an adopted cluster.
+const KubeletAddon = "kubelet-config"
 
 // Applied returns the file as it is stored in the cluster, without the settings that are specific to the operator's machine.
 func (g *Goal) Applied() []byte { return marshal(spec.Redacted(g.File)) }

@@ -38,7 +38,7 @@ func (o *Observation) kubeadmConfigState(g *goal.Goal) model.Known[model.Install
 	}
 	for name, of := range g.File.Spec.Components {
 		for flag, values := range of.ExtraArgs {
-			if !slices.Equal(cc.Flag(name, flag), []string(values)) {
+			if name != model.Kubelet.String() && !slices.Equal(cc.Flag(name, flag), []string(values)) {
 				lacks = append(lacks, name+" --"+flag)
 			}
 		}

@@ -35,6 +35,8 @@ type APIView struct {
 	// Elsewhere has the previous address of each host whose address in the file has changed. It may be a different machine.
 	Elsewhere     map[model.HostID]string
 	KubeadmConfig []byte // kubeadm's configuration, only in an adopted cluster
+	// KubeletConfigs are those in its ConfigMaps, by name. They are queried only if the file has spec.kubeletConfiguration.
+	KubeletConfigs map[string]string `json:"-"`
 	// Proxies are the kube-proxy pods. They are queried only if one of them has no observed connection.
 	Proxies []kubeapi.Reader
 	// DNS are the pods of quorate's CoreDNS. They are queried only if too few are ready.

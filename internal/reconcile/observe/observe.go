@@ -42,6 +42,7 @@ func (o *Observation) Assemble(now time.Time) {
 	o.Goal.WithholdProxyImage(&o.Have)
 	o.Goal.KeepPublished(o.Have.Published, o.leaves)
 	o.markOutdatedLists(&o.Have, o.Goal)
+	o.noteKubeletSettings(&o.Have, o.Goal)
 	o.noteFollowers(&o.Have, o.Goal)
 	goal.Recovering(&o.Have, o.Goal.Want)
 }

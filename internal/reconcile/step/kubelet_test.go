@@ -37,3 +37,24 @@ func TestKubeletWithoutANodeIsRestarted(t *testing.T) {
 		t.Error("the kubelet was not restarted")
 	}
 }
+
+func TestKubeletSettingsChangeNodeByNode(t *testing.T) {
+	have, want := steptest.Adopted(steptest.MadeBy(steptest.KubeadmFixed, "cp1", "w1"), steptest.WantBy(steptest.KubeadmFixed, "cp1", "w1"))
+	for _, id := range have.IDs() {
+		have.Edit(id, func(h *model.Host) { h.KubeletSettings.Due = model.SetOf("maxPods") })
+	}
+	have.Addons[goal.KubeletAddon], want.Addons[goal.KubeletAddon] = model.Valid(model.Older), model.Valid("new")
+	p, stage := plan.Make(have, want, step.Rules()), map[string]int{}
+	for i, st := range p.Stages {
+		for _, s := range st.Steps {
+			stage[string(s.About().Host)+" "+s.About().Kind] = i + 1
+		}
+	}
+	last := 0
+	for _, name := range []string{"w1 configure-kubelet", "cp1 configure-kubelet", "cp1 addon-kubelet-config", "cp1 addon-cluster"} {
+		if stage[name] <= last {
+			t.Fatalf("%s is missing or too early:\n%s", name, p.Text())
+		}
+		last = stage[name]
+	}
+}

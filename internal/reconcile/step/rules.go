@@ -32,7 +32,7 @@ func Rules() []plan.Rule {
 		each(certs.KeyringRule), each(certs.ExpiredRule),
 		each(endpoint.ReachRule),
 		each(upgrade.WakeRule),
-		leaderLast(run.InBatches(run.Rule)),
+		leaderLast(run.SettingsFirst(run.InBatches(run.Rule))),
 		upgrade.DrainRule,
 		each(endpoint.AdminRule), each(endpoint.KubeletRule),
 		addons.Rule,

@@ -8,5 +8,5 @@ import (
 )
 
 func TestShellcheck(t *testing.T) {
-	shelltest.Check(t, layout.Systemd().Script(replaceScript), layout.Systemd().Script(rejoinScript))
+	shelltest.Check(t, layout.Systemd().Script(replaceScript), layout.Systemd().Script(rejoinScript), layout.Systemd().Script(kubeletScript))
 }

@@ -80,7 +80,7 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 		func() (err error) { v.OldCAs, err = c.HasOldCAs(ctx, keys); return err },
 	}
 	if ob.Goal.Want.Origins.AdoptedKubeadm() {
-		queries = append(queries, func() (err error) { v.KubeadmConfig, err = c.KubeadmConfiguration(ctx); return err })
+		queries = append(queries, func() error { return readKubeadm(ctx, v, c, ob.Goal.File) })
 	}
 	if ob.HasUnobservedProxy() {
 		queries = append(queries, func() (err error) {
@@ -120,6 +120,14 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 		})
 	}
 	return together(queries)
+}
+
+// readKubeadm reads the configurations that kubeadm stores in an adopted cluster.
+func readKubeadm(ctx context.Context, v *observe.APIView, c *kubeapi.Client, file *spec.Cluster) (err error) {
+	if v.KubeadmConfig, err = c.KubeadmConfiguration(ctx); err == nil && len(file.Spec.KubeletConfiguration) > 0 {
+		v.KubeletConfigs, err = c.KubeletConfigurations(ctx, v.KubeadmConfig)
+	}
+	return err
 }
 
 // together runs the calls in parallel, and returns the error of the first in the list that fails.

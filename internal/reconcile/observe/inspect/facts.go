@@ -89,8 +89,9 @@ type Facts struct {
 	Overrides        [model.NumComponents]Overrides
 	KubeVIP          KubeVIP
 	KubeletFiles     KubeletFiles
-	Keepalived       bool       // a process of that name runs beside its API server, as a unit or in a pod
-	PodServers       [][]string // the IP:port pairs in each static pod other than the components' own
+	KubeletSettings  KubeletSettings `json:"-"`
+	Keepalived       bool            // a process of that name runs beside its API server, as a unit or in a pod
+	PodServers       [][]string      // the IP:port pairs in each static pod other than the components' own
 	Readyz           bool
 	HTTPProxy        map[string]ProxyVariables // of the kubelet and kube-proxy
 	AtAPI            string                    // the address at which the host reaches its own API server
@@ -172,7 +173,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	}
 	f.Conflist, f.Routes, f.KubeletKeyLost = frames["conflist"], frames["routes"], line("kubelet-key-lost") == "yes"
 	f.Agent, f.Move, f.KubeletFiles = readAgent(frames), readMove(frames, f.EtcdFlags), readKubeletFiles(frames["kubelet-files"])
-	f.Modes, f.KubeletRoot = modes(frames["modes"]), kubeletRoot(frames["addressed"], at)
+	f.Modes, f.KubeletRoot, f.KubeletSettings = modes(frames["modes"]), kubeletRoot(frames["addressed"], at), readKubeletSettings(frames)
 	f.Links, f.Brought = service.Pairs(frames["links"], " "), Lines(frames["brought"])
 	f.readBinaries(frames)
 	f.Sysctls, f.CNI = service.Pairs(frames["sysctls"], "="), ParseCNI(frames["cni"])

@@ -21,6 +21,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/render/kubeletconfig"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -47,7 +48,7 @@ var commentLines = regexp.MustCompile(`(?m)^\t*# .*\n`)
 func render(at layout.Layout) string {
 	services := component.EtcdDefinition(at) + service.Where(at) + service.ProbeScript(component.Watched(at), askName)
 	text := strings.Replace(probeText, "# @SERVICES@\n", services, 1)
-	text = strings.Replace(text, "# @OVERRIDES@\n", service.OverridesScript+packageText+kubeletFilesText, 1)
+	text = strings.Replace(text, "# @OVERRIDES@\n", service.OverridesScript+packageText+kubeletFilesText+kubeletSettingsText, 1)
 	text = strings.Replace(text, "@ROTATION@", component.HAProxyServers(at), 1)
 	text = strings.Replace(text, "@IMAGES@", component.ListImages(at), 1)
 	text = host.OldHost + service.DigestScript + service.DockerSocket + service.Redact + text
@@ -143,6 +144,9 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	}
 	if !g.Layout.Origins.Cloned(model.Kubelet) {
 		vars["KUBELET_FILES"] = []string{"yes"}
+	}
+	if g.Host(id).Services[model.Kubelet].IsAdopted() && kubeletconfig.InFile(g.File) {
+		vars["KUBELET_SETTINGS"] = []string{"yes"}
 	}
 	vars["SYSCTLS"] = slices.Collect(maps.Keys(g.Host(id).System.Sysctls))
 	vars["NEEDS"] = lists.Map(g.NeedsOf(id), func(n goal.Need) string { return n.Command })

@@ -88,6 +88,9 @@ func (s Addon) Do(ctx context.Context, e remote.Env) error {
 	if s.Name == goal.DNSAddon {
 		return upgradeDNS(ctx, e, c)
 	}
+	if s.Name == goal.KubeletAddon {
+		return editKubeletConfig(ctx, e, c)
+	}
 	if s.Name != goal.ClusterAddon {
 		phases, err := addon.Phases(e.Goal.Base, s.Name)
 		if err != nil {

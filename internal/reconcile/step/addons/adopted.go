@@ -111,6 +111,9 @@ func (s EditAddon) Do(ctx context.Context, e remote.Env) error {
 		doc.ReplaceSANs(e.Goal.CurrentSAN)
 		doc.AddSANs(e.Goal.File.Spec.SANs()...)
 		for name, of := range e.Goal.File.Spec.Components {
+			if name == model.Kubelet.String() { // kubeadm keeps its flags on each node
+				continue
+			}
 			for _, flag := range slices.Sorted(maps.Keys(of.ExtraArgs)) {
 				if err := doc.SetFlag(name, flag, of.ExtraArgs[flag]...); err != nil {
 					return err

@@ -49,6 +49,9 @@ func addonStep(have, want model.Cluster, at precond.Host, name string) plan.Step
 	if !adopted || name == goal.ProxyAddon || name == goal.DNSAddon {
 		s.early = addonInTurn(have, want, at, name)
 	}
+	if name == goal.KubeletAddon || name == goal.ClusterAddon {
+		s.early = afterKubelets(have, want, name)
+	}
 	if !adopted || !slices.Contains(ByKubeadm, name) {
 		return s
 	}

@@ -1,4 +1,4 @@
-package adopt
+package kubeletconfig
 
 import (
 	"fmt"
@@ -12,9 +12,9 @@ import (
 	"quorate.dev/quorate/internal/render/component"
 )
 
-// effectiveKubelet merges a kubelet's configuration file, its drop-ins and its flags, in the kubelet's order of precedence.
+// Effective merges a kubelet's configuration file, its drop-ins and its flags, in the kubelet's order of precedence.
 // Unlike /configz it needs no running kubelet, and holds no defaults of one Kubernetes version.
-func effectiveKubelet(layers []string, flags map[string][]string) (map[string]any, error) {
+func Effective(layers []string, flags map[string][]string) (map[string]any, error) {
 	if len(layers) == 0 {
 		return nil, nil
 	}
@@ -27,7 +27,7 @@ func effectiveKubelet(layers []string, flags map[string][]string) (map[string]an
 		component.Overlay(config, layer)
 	}
 	for flag, values := range flags {
-		field, is := kubeletField(flag)
+		field, is := Field(flag)
 		if !is {
 			continue
 		}
@@ -44,8 +44,8 @@ func effectiveKubelet(layers []string, flags map[string][]string) (map[string]an
 	return config, nil
 }
 
-// kubeletField returns the configuration field that a flag sets. It reports false for fields that are lists of objects.
-func kubeletField(flag string) (reflect.StructField, bool) {
+// Field returns the configuration field that a flag sets. It reports false for fields that are lists of objects.
+func Field(flag string) (reflect.StructField, bool) {
 	for field := range reflect.TypeFor[kubelet.KubeletConfiguration]().Fields() {
 		if spec.SetsKubeletField(flag, jsonKey(field)) {
 			return field, field.Type.Kind() != reflect.Slice || field.Type.Elem().Kind() == reflect.String

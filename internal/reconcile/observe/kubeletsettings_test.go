@@ -1,0 +1,41 @@
+package observe
+
+import (
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/edit"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+)
+
+func TestOnlyEditedKubeletFieldsAreCompared(t *testing.T) {
+	const same, other = "{maxPods: 150}", "{maxPods: 110}"
+	for name, c := range map[string]struct {
+		stored, node, configMap, recorded string
+		nodeDue, configMapDue             bool
+	}{
+		"adopted from a node":        {"", same, other, "", false, false},
+		"adopted from the ConfigMap": {"", other, same, "", false, false},
+		"edited after adopt":         {"", other, other, "", true, true},
+		"resumed":                    {"", same, other, "maxPods", false, true},
+		"stored":                     {same, other, other, "", false, false},
+		"edited later":               {other, other, same, "", true, false},
+		"reverted halfway":           {same, other, same, "maxPods", true, false},
+	} {
+		o := afterReset(t, "t", "enabled")
+		o.Goal.File.Spec.KubeletConfiguration = map[string]any{"maxPods": 150}
+		if o.API.KubeletConfigs = map[string]string{"kubelet-config": c.configMap}; c.stored != "" {
+			o.API.Stored.File = []byte("spec: {kubeletConfiguration: " + c.stored + "}")
+		}
+		is := inspect.KubeletSettings{Files: []edit.File{{Text: c.node}}, Edited: strings.Fields(c.recorded)}
+		o.Facts["cp1"] = inspect.Facts{KubeletSettings: is}
+		o.noteKubeletSettings(&o.Have, o.Goal)
+		node := o.Have.Hosts["cp1"].KubeletSettings.Due.Has("maxPods")
+		configMap := model.Same(o.Have.Addons[goal.KubeletAddon], model.Valid(model.Older))
+		if node != c.nodeDue || configMap != c.configMapDue {
+			t.Errorf("%s: the node changes: %t; the ConfigMap: %t", name, node, configMap)
+		}
+	}
+}

@@ -1,0 +1,151 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/step/precond"
+)
+
+// ConfigureKubelet restarts an adopted kubelet with the settings in the cluster file. Its pods keep running. Unlike Step, it changes
+// nothing else, so that restoring the old settings is enough to undo it.
+type ConfigureKubelet struct {
+	precond.Host
+	due model.Set[string]
+}
+
+func (s ConfigureKubelet) About() plan.About {
+	return plan.About{Kind: "configure-kubelet", Host: s.ID, Title: "restart kubelet with new settings",
+		Why:     cmp.Or(strings.Join(s.due.List(), ", "), "an earlier change was interrupted"),
+		Seconds: Downtime(model.Kubelet), Exclusive: "change of kubelet settings"}
+}
+
+func (s ConfigureKubelet) Need(c model.Cluster) error {
+	h := c.Hosts[s.ID]
+	switch err := s.Reach(c); {
+	case err != nil, h.KubeletSettings.Unverified:
+		return err
+	case h.Marked.Is(false):
+		return errors.New("it does not have the cluster marker file yet")
+	case !h.Runs(model.Kubelet):
+		return errors.New("its kubelet is not running")
+	case len(c.Serving()) == 0:
+		return precond.NoAPI(c, "")
+	}
+	return nil
+}
+
+func (s ConfigureKubelet) Effect(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) {
+		if h.KubeletSettings = (model.KubeletSettings{}); h.Runs(model.Kubelet) {
+			return
+		}
+		h.Via, h.Components[model.Kubelet].Running = s.Want.Via, s.Want.Components[model.Kubelet].Running
+		if precond.Changes(h, s.Want, model.Kubelet) {
+			h.Components[model.Kubelet].Running = model.Is(service.OtherBinary)
+		}
+	})
+}
+
+func (s ConfigureKubelet) Interim(c *model.Cluster) {
+	c.Edit(s.ID, func(h *model.Host) {
+		h.KubeletSettings.Unverified = true
+		Pause(h, model.Kubelet)
+	})
+}
+
+func (s ConfigureKubelet) Do(ctx context.Context, e remote.Env) error {
+	return change.KubeletSettings(ctx, e)
+}
+
+// SettingsFirst changes the settings of adopted kubelets one at a time. Meanwhile it holds back the other changes to kubelets, which
+// might spread a bad setting, but not the start of an adopted one. Behind a node that cannot be changed, only the running kubelets
+// that quorate has installed wait.
+func SettingsFirst(rule plan.Rule) plan.Rule {
+	return func(have, want model.Cluster) []plan.Step {
+		steps := rule(have, want)
+		next, found := nextToConfigure(have, want)
+		if !found {
+			return steps
+		}
+		first := have.Hosts[next.ID]
+		proceeds := first.Up() && first.LeftOut == ""
+		for i, s := range steps {
+			r, is := s.(Step)
+			if !is || !slices.Contains(r.Set, model.Kubelet) {
+				continue
+			}
+			h := have.Hosts[r.ID]
+			runs, rendered := h.Runs(model.Kubelet), !r.Want.Components[model.Kubelet].Disk.Is(service.AsFound)
+			waits := runs && rendered || proceeds && (runs || rendered)
+			if h.KubeletSettings.Unverified || waits && len(have.Serving()) > 0 {
+				steps[i] = plan.Hold(r, next.awaited(have))
+			}
+		}
+		return append(steps, next)
+	}
+}
+
+// nextToConfigure prefers a node whose change was interrupted, then workers. Nodes that cannot be changed come last, unless the cluster
+// has no stored file: adopt may then have copied the settings from such a node, in which case they are not new.
+func nextToConfigure(have, want model.Cluster) (next ConfigureKubelet, found bool) {
+	if !want.Origins.Adopted() {
+		return next, false
+	}
+	best := 0
+	for _, id := range want.Order() {
+		if have.Hosts[id].KubeletSettings == (model.KubeletSettings{}) {
+			continue
+		}
+		h := have.Hosts[id]
+		rank := 2 + model.Ordinal(h.Roles.Has(model.ControlPlane))
+		switch down := !h.Up() || !h.Runs(model.Kubelet); {
+		case h.KubeletSettings.Unverified:
+			rank = 0
+		case down && have.Addons[goal.ClusterAddon].Is(model.Installed{}):
+			rank = 1
+		case down || h.LeftOut != "":
+			rank = 4
+		}
+		if !found || rank < best {
+			next, found, best = ConfigureKubelet{precond.HostOf(want, id), h.KubeletSettings.Due}, true, rank
+		}
+	}
+	return next, found
+}
+
+// awaited returns the error for a step that waits for this one.
+func (s ConfigureKubelet) awaited(c model.Cluster) error {
+	what := fmt.Sprintf("the kubelet on %s does not have its new settings yet", s.ID)
+	if err := s.Reach(c); err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	return errors.New(what)
+}
+
+// KubeletsConfigured returns an error until the kubelets of an adopted cluster run with the settings in the cluster file.
+func KubeletsConfigured(have, want model.Cluster) error {
+	if next, found := nextToConfigure(have, want); found {
+		return next.awaited(have)
+	}
+	if !model.Same(have.Addons[goal.KubeletAddon], model.Valid(model.Older)) {
+		return nil
+	}
+	for _, id := range want.Order() { // the nodes that quorate has added
+		if h := have.Hosts[id]; h.Up() && !h.Origin.Found() && h.Node.Registered.Is(true) && h.Roles.Node() &&
+			!Fits(&h, want.At(id), model.Kubelet) && !precond.Skips(&h, want.At(id), model.Kubelet) {
+			return ConfigureKubelet{Host: precond.HostOf(want, id)}.awaited(have)
+		}
+	}
+	return nil
+}
