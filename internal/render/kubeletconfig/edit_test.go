@@ -10,7 +10,8 @@ import (
 )
 
 func TestEditKeepsWhatTheFileDoesNotName(t *testing.T) {
-	s := Settings{Fields: map[string]any{"maxPods": 150, "kubeReserved": map[string]any{"cpu": "1"}}, Flags: map[string]spec.Values{"v": {"3"}}}
+	s := Settings{Fields: map[string]any{"maxPods": 150, "kubeReserved": map[string]any{"cpu": "1"}},
+		Flags: map[string]spec.Values{"v": {"3"}}}
 	files := []edit.File{{Text: "kubeReserved: {pid: '9'}\nmaxOpenFiles: 1000000\n"}, {Text: "maxPods: 7\n"}, {Text: "podsPerCore: 2 # own\n"}}
 	flags := edit.ReadArguments([]string{"--kube-reserved=cpu=2,memory=1Gi"})
 	if got := s.Differences(files, flags); !slices.Equal(got, []string{"kubeReserved", "maxPods", "--v"}) {
