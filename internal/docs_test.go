@@ -65,7 +65,7 @@ func TestPagesAreUpToDate(t *testing.T) {
 			return m[1] + keyTable(keys, strings.Fields(m[2]), shown)
 		})
 		want = refusalsPart.ReplaceAllString(want, "${1}"+refusalTable())
-		if page == "../docs/support-matrix.md" && !refusalsPart.MatchString(is) {
+		if page == "../docs/limits.md" && !refusalsPart.MatchString(is) {
 			t.Errorf("%s has no <!-- refusals --> table", page)
 		}
 		if *update && want != is {

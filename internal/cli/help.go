@@ -28,8 +28,8 @@ Do not reset or reinstall a control plane node, and do not delete etcd's data.
 
 The commands below read ./cluster.yaml, or the file that you pass with -f FILE. However,
 backup restore and drill restore --from ignore ./cluster.yaml, and need no cluster file.
-The others need one. If you have none, backup restore writes the one from a backup. While
-the API works, or if it is down only because certificates have expired, adopt can write one:
+The others need one. If you have none, backup restore writes the one from a backup. adopt can
+also write one, even if the API of a kubeadm cluster is down or certificates have expired:
     quorate adopt --host USER@ADDRESS --output cluster.yaml
 
 First, find out what is wrong. These commands change nothing:

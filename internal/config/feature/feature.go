@@ -1,5 +1,5 @@
 // Package feature has the table of the operations and settings that quorate refuses for each kind of cluster and version. The error
-// messages and the table in docs/support-matrix.md both come from it.
+// messages and the table in docs/limits.md both come from it.
 //
 // A refusal that depends on the state of the cluster, such as a missing CA key, belongs with the code that observes that state.
 package feature
