@@ -64,7 +64,7 @@ func (s *session) watch(cmd *cobra.Command, f form, doing string) *watcher {
 	if w.screen.live = w.screen.live && !w.json; w.screen.live {
 		w.stop = redraw(&w.mu, func() { w.draw() })
 	}
-	s.engine.Events = w.on
+	s.engine.Events, s.watcher = w.on, w
 	w.note(runBegin, strings.TrimSpace(doing+" "+s.file.Metadata.Name), nil)
 	return w
 }

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/ops/drill"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
 	"quorate.dev/quorate/internal/ops/fetch"
+	"quorate.dev/quorate/internal/ops/gate"
 	"quorate.dev/quorate/internal/ops/recovery"
 	"quorate.dev/quorate/internal/ops/rotate"
 	"quorate.dev/quorate/internal/reconcile/engine"
@@ -79,7 +80,8 @@ func exitCode(err error) int {
 		return exitUsage
 	case errors.As(err, new(engine.BlockedError)), errors.As(err, new(engine.NotApprovedError)), errors.As(err, new(engine.Held)),
 		errors.As(err, new(engine.NotForgottenError)), errors.As(err, new(etcdadmin.Refused)), errors.Is(err, errRefused),
-		errors.As(err, new(rotate.RefusedError)), errors.As(err, new(drill.RefusedError)), errors.As(err, new(backup.RefusedError)):
+		errors.As(err, new(rotate.RefusedError)), errors.As(err, new(drill.RefusedError)), errors.As(err, new(backup.RefusedError)),
+		errors.As(err, new(gate.PausedError)):
 		return exitBlocked
 	}
 	return exitFailed

@@ -53,6 +53,8 @@ type session struct {
 	hosts  map[model.HostID]host.Host
 	engine *engine.Engine
 	errOut io.Writer
+
+	watcher *watcher // of the current run
 }
 
 // close closes the connections, and warns about any unexpected output from the hosts.

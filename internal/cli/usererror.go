@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/ops/backup"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
+	"quorate.dev/quorate/internal/ops/gate"
 	"quorate.dev/quorate/internal/reconcile/engine"
 )
 
@@ -52,9 +53,12 @@ func explain(cmd *cobra.Command, err error) userError {
 	var refused etcdadmin.Refused
 	var unusable backup.RefusedError
 	switch {
+	case errors.As(err, new(gate.PausedError)):
+		e.next = strings.Replace(again, repeatedFlags(cmd), repeatedFlags(cmd, "pause-after-first"), 1) + " to continue"
 	case errors.Is(err, errStopped), errors.As(err, new(apply.StoppedError)) && len(blocked.Plan.Blocked) == 0:
 		e.next = again + " to continue"
-	case errors.As(err, new(engine.FailedError)), errors.As(err, new(failedStepError)), errors.As(err, new(apply.PodNetworkError)):
+	case errors.As(err, new(engine.FailedError)), errors.As(err, new(failedStepError)), errors.As(err, new(apply.PodNetworkError)),
+		errors.As(err, new(gate.CheckError)):
 		e.next = "fix the cause, then run " + again + "; completed steps are skipped"
 	case errors.As(err, new(engine.NotApprovedError)):
 		e.next = command(cmd, "plan") + ", then " + command(cmd, "apply")

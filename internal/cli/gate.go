@@ -1,0 +1,49 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"quorate.dev/quorate/internal/ops/gate"
+)
+
+// gateFlags adds the flags for the operator's check and the pause. what names the hosts that they apply to.
+func gateFlags(cmd *cobra.Command, g *gate.Gate, what string) {
+	f := cmd.Flags()
+	f.StringVar(&g.Command, "check", "", "a shell command that must succeed on this machine after each "+what+
+		"; it gets QUORATE_HOST, QUORATE_NODE and KUBECONFIG")
+	f.DurationVar(&g.Timeout, "check-timeout", gate.Timeout, "how long --check is retried for each host")
+	f.BoolVar(&g.PauseAfterFirst, "pause-after-first", false, "ask before continuing after the first "+what+"; without a terminal, stop there")
+	for _, name := range []string{"check", "check-timeout", "pause-after-first"} {
+		f.Lookup(name).Annotations = map[string][]string{repeated: nil}
+	}
+}
+
+// prepareGate validates the flags, and lets the gate ask its question if there is a terminal.
+func (s *session) prepareGate(cmd *cobra.Command, g *gate.Gate) error {
+	switch {
+	case g.Timeout <= 0:
+		return usageError{fmt.Errorf("--check-timeout %s: must be positive", g.Timeout)}
+	case cmd.Flags().Changed("check") && strings.TrimSpace(g.Command) == "":
+		return usageError{fmt.Errorf("--check %q: the command is empty", g.Command)}
+	}
+	if in, ok := cmd.InOrStdin().(*os.File); ok && term.IsTerminal(int(in.Fd())) {
+		g.Ask = func(question string) bool { return s.watcher.ask(question) }
+	}
+	return nil
+}
+
+// ask suspends the live view for a yes-or-no question.
+func (w *watcher) ask(question string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.screen.live {
+		w.screen.draw(func(int, int) []string { return nil })
+	}
+	yes, _ := ask(w.cmd, question) // no answer means no
+	return yes
+}
