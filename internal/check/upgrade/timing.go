@@ -87,7 +87,7 @@ func (l *checker) path() []release.Target {
 			from.Etcd = usual
 		}
 	}
-	return append(manual, release.Path(from, to, l.ob.Goal.File.Spec.Upgrade.Through)...)
+	return append(manual, release.Path(from, to, l.ob.Goal.File.Spec.Through())...)
 }
 
 // firstWith finds the first version of a binary on the path that has a problem. It returns a recorder for that point, and the version,

@@ -31,8 +31,8 @@ func Unmaintained(component, version string) bool {
 	return Series(version) != "" && Newest(component, version) == "" && Compare(version, Recommended(component)) < 0
 }
 
-// newestReleased is like Newest, but includes patches that are not available as Go modules.
-func newestReleased(component, version string) string {
+// NewestReleased is like Newest, but includes patches that are not available as Go modules.
+func NewestReleased(component, version string) string {
 	for _, row := range rows(newest) {
 		if last := row[len(row)-1]; row[0] == component && last != "recommended" && Series(last) == Series(version) {
 			return last
@@ -43,7 +43,7 @@ func newestReleased(component, version string) string {
 
 // Advice recommends a newer version than the running one, with the reason. It returns "" if none is known.
 func Advice(component, version string) string {
-	known, patch := Known(), newestReleased(component, version)
+	known, patch := Known(), NewestReleased(component, version)
 	name, key := component, "artifacts.versions."+component
 	if component == "kubernetes" {
 		name, key = "Kubernetes", "kubernetes.version"

@@ -29,3 +29,18 @@ func TestInitWritesTheNewestPatches(t *testing.T) {
 		t.Errorf("an unknown version: %v", err)
 	}
 }
+
+func TestIntermediatePatchDependsOnTheSource(t *testing.T) {
+	for _, c := range []struct{ source, through, want string }{
+		{"upstream", "", release.NewestReleased("kubernetes", "1.34")},
+		{"upstream", "v1.34.3", "v1.34.3"},
+		{"auto", "", release.Newest("kubernetes", "1.34")},
+	} {
+		var s Spec
+		s.Artifacts.Source, s.Upgrade.Through = c.source, strings.Fields(c.through)
+		path := release.Path(release.Target{Kubernetes: "v1.33.4"}, release.Target{Kubernetes: "v1.35.0"}, s.Through())
+		if path[0].Kubernetes != c.want {
+			t.Errorf("%+v: %v", c, path)
+		}
+	}
+}

@@ -25,6 +25,17 @@ func (s Spec) maxUnavailable() (n int, valid bool) {
 	return s.Upgrade.MaxUnavailable.of(len(workers))
 }
 
+// Through returns the patches that release.Path should prefer: the file's, and then those that only the upstream downloads may have.
+func (s Spec) Through() []string {
+	through := slices.Clone(s.Upgrade.Through)
+	if s.Artifacts.Source == "upstream" {
+		for _, minor := range release.Known() {
+			through = append(through, release.NewestReleased("kubernetes", minor))
+		}
+	}
+	return through
+}
+
 // At is the file with the versions of a stop on the way to its own.
 func (c *Cluster) At(stop release.Target) *Cluster {
 	at := *c

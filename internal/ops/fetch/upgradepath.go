@@ -24,7 +24,7 @@ func (s Selection) upgradePath(to artifact.Versions) (out []artifact.Versions, e
 		from.Etcd = cmp.Or(from.Etcd, runs.Etcd)
 	}
 	from.Kubernetes = cmp.Or(from.Kubernetes, to.Kubernetes)
-	stops := release.Path(from, release.Target{Kubernetes: to.Kubernetes, Etcd: to.Etcd}, s.File.Spec.Upgrade.Through)
+	stops := release.Path(from, release.Target{Kubernetes: to.Kubernetes, Etcd: to.Etcd}, s.File.Spec.Through())
 	if s.From.Kubernetes != "" { // for rollback, and for nodes that are behind
 		stops = slices.Insert(stops, 0, release.Target{Kubernetes: from.Kubernetes, Etcd: stops[0].Etcd})
 	}

@@ -116,7 +116,7 @@ func (e *Engine) ApplyTargets(ctx context.Context, stops []Target, check func(*o
 // version.
 func upgradePath(ob *observe.Observation) []release.Target {
 	from, to := Running(ob), ob.Goal.Artifacts.Versions
-	upgradePath := release.Path(from, release.Target{Kubernetes: to.Kubernetes, Etcd: to.Etcd}, ob.Goal.File.Spec.Upgrade.Through)
+	upgradePath := release.Path(from, release.Target{Kubernetes: to.Kubernetes, Etcd: to.Etcd}, ob.Goal.File.Spec.Through())
 	at := release.Minor(from.Kubernetes)
 	if to.Ahead != "" && at > 0 && at < release.Minor(to.Kubernetes) { // reach the emulated version first
 		upgradePath = append(upgradePath, upgradePath[len(upgradePath)-1])
