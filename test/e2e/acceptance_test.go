@@ -67,12 +67,20 @@ func testAcceptanceAdopted(t *testing.T, c *cluster) {
 		t.Error("it logged in to w1, which was not listed")
 	}
 	c.only(t, "cp1", "cp2", "cp3", "w1")
+	run(t, c.dir, "acceptance", "--yes", "--adopt", "-f", c.File).want(t, 3).says(t, "no DaemonSet mounts")
+	image := c.byHand(t, "-n", "kube-system", "get", "deployment", "coredns", "-o", "jsonpath={.spec.template.spec..image}")
+	c.on(t, "cp1", `printf %s "$1" | kubectl --kubeconfig=/etc/kubernetes/admin.conf create -f -`,
+		strings.NewReplacer("IMAGE", image, "/conf/calico-kubeconfig", "/dev/null").Replace(apiPluginPods))
+	c.byHand(t, "-n", "kube-system", "rollout", "status", "daemonset/net", "--timeout=60s")
 	run(t, c.dir, "acceptance", "--yes", "--adopt", "-f", c.File).want(t, 3).says(t, "DESTROYED", "you did not type")
 
-	// This pod network is no DaemonSet, so it is extended by hand while the test waits for pods on the new nodes.
-	network := exec.CommandContext(t.Context(), "bash", "-c", `
-until [ "$(grep -cs '^checking every API server' "$0/acceptance.log")" = 2 ]; do sleep 1; done
-QUORATE=$1 exec bash ../foreign/network.sh "$2" cp1 cp2 cp3 w1`, c.dir, program, c.Name)
+	// That DaemonSet only stands in for a network plugin. This does its work whenever a node registers.
+	network := exec.CommandContext(t.Context(), "bash", "-c", `export QUORATE=$0; configured="cp1 w1"
+until [ "$configured" = "cp1 cp2 cp3 w1" ]; do
+	sleep 3
+	nodes=$("$0" lab exec "$1/cp1" -- sh -c "$2") && [ "$nodes" != "$configured" ] &&
+		bash ../foreign/network.sh "$1" $nodes && configured=$nodes
+done`, program, c.Name, `kubectl --kubeconfig=/etc/kubernetes/admin.conf get nodes -o 'jsonpath={.items[*].metadata.name}'`)
 	network.Stderr = os.Stderr
 	testenv.Check(t, network.Start())
 	t.Cleanup(func() { _ = network.Wait() }) // if it fails, so does the pod check

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/ops/adopt"
 	"quorate.dev/quorate/internal/ops/drill"
 	"quorate.dev/quorate/internal/util/seconds"
 	"quorate.dev/quorate/internal/util/shelltest"
@@ -89,6 +90,14 @@ func TestSources(t *testing.T) {
 			Record: artifact.Record{Made: time.Unix(c.made, 0)}}}
 		if got := sources([]artifact.File{file, {}}, index, begun, c.mirrored); !slices.Equal(got, []string{c.want + ": etcd 3.6.5"}) {
 			t.Errorf("got %q, want %s", got, c.want)
+		}
+	}
+}
+
+func TestHandWrittenPodNetworkIsRefused(t *testing.T) {
+	for i, w := range []adopt.Workload{{Kind: "DaemonSet", Network: true}, {Kind: "DaemonSet"}, {Kind: "Deployment", Network: true}} {
+		if err := requirePlugin(adopt.API{Workloads: []adopt.Workload{w}}); (err == nil) != (i == 0) {
+			t.Errorf("%+v: %v", w, err)
 		}
 	}
 }

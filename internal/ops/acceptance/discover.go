@@ -2,7 +2,9 @@ package acceptance
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"quorate.dev/quorate/internal/config/spec"
@@ -35,10 +37,24 @@ func Discover(ctx context.Context, want *spec.Cluster, connect func(spec.Host) h
 			return nil, fmt.Errorf("the cluster includes %s (%s), which was not inspected: %w", m.Name, m.Internal, m.Seen.Err)
 		}
 	}
+	if err := requirePlugin(found.API); err != nil {
+		return nil, err
+	}
 	text, _, err := found.Make()
 	if err != nil {
 		return nil, err
 	}
 	file, _, err := spec.Parse("the generated file", text)
 	return file, err
+}
+
+// requirePlugin refuses a pod network that would not extend to the nodes that the test adds.
+func requirePlugin(api adopt.API) error {
+	switch {
+	case api.Stored != "":
+		return errors.New("no API server could be queried; the test needs a working cluster")
+	case !slices.ContainsFunc(api.Workloads, func(w adopt.Workload) bool { return w.Kind == "DaemonSet" && w.Network }):
+		return errors.New("no DaemonSet mounts the CNI configuration directory; the test needs a network plugin that sets up new nodes")
+	}
+	return nil
 }
