@@ -47,12 +47,7 @@ func (c *Client) DeletePodsOn(ctx context.Context, node string) error {
 // RestartPods deletes the pods with a label on a node, so that their controller recreates them. It fails instead if a webhook that is
 // down would reject the replacement.
 func (c *Client) RestartPods(ctx context.Context, namespace, label, node string) error {
-	var rejected error
-	err := c.restartPods(ctx, "/api/v1/namespaces/"+namespace+"/pods", label, node, func(p corev1.Pod) bool {
-		rejected = cmp.Or(rejected, c.tryReplacement(ctx, p))
-		return rejected == nil
-	})
-	return cmp.Or(rejected, err)
+	return c.restartPods(ctx, "/api/v1/namespaces/"+namespace+"/pods", label, node, func(corev1.Pod) bool { return true })
 }
 
 // Replacement returns, in JSON, a pod like the one that a controller would create in place of p.
@@ -110,6 +105,9 @@ func (c *Client) restartPods(ctx context.Context, pods, label, node string, sele
 	for _, p := range list.Items {
 		if p.DeletionTimestamp != nil || !selected(p) {
 			continue
+		}
+		if err := c.tryReplacement(ctx, p); err != nil {
+			return err
 		}
 		if err := c.remove(ctx, "/api/v1/namespaces/"+p.Namespace+"/pods/"+p.Name); err != nil {
 			return err

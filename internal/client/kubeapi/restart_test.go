@@ -17,7 +17,8 @@ func TestPodIsKeptWhileAWebhookIsDown(t *testing.T) {
 			w.Header().Set("Content-Type", "application/json")
 			switch r.Method {
 			case http.MethodGet:
-				fmt.Fprint(w, `{"apiVersion":"v1","kind":"PodList","items":[{"metadata":{"namespace":"kube-system","name":"proxy"}}]}`)
+				fmt.Fprint(w, `{"apiVersion":"v1","kind":"PodList","items":[{"metadata":{"namespace":"kube-system","name":"proxy",
+"ownerReferences":[{"kind":"DaemonSet","controller":true}]},"spec":{"hostNetwork":true,"priorityClassName":"system-node-critical"}}]}`)
 			case http.MethodPost:
 				w.WriteHeader(http.StatusInternalServerError)
 				fmt.Fprintf(w, `{"apiVersion":"v1","kind":"Status","status":"Failure","message":%q}`, message)
@@ -27,6 +28,9 @@ func TestPodIsKeptWhileAWebhookIsDown(t *testing.T) {
 		}))
 		defer server.Close()
 		c := &Client{Rest: testenv.Must(restClient(server.URL, http.DefaultTransport))}
+		if err := c.RestartNetworkPods(t.Context(), "w1"); IsRejected(err) != kept || deleted.Swap(false) == kept {
+			t.Errorf("%s: network pods: %v", message, err)
+		}
 		if err := c.RestartPods(t.Context(), "kube-system", "", "w1"); IsRejected(err) != kept || deleted.Load() == kept {
 			t.Errorf("%s: deleted %t: %v", message, deleted.Load(), err)
 		}
