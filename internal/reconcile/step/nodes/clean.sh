@@ -60,7 +60,7 @@ back_up() {
 			while [ -e "$kept" ]; do n=$((n + 1)) kept=$at-$n; done
 			echo "kept $kept"
 		fi
-		mkdir -p -m 700 "$kept" && mkdir -p "$kept${p%/*}" && mv -- "$p" "$kept${p%/*}/" || die "$p cannot be moved to $kept${p%/*}; is there space?"
+		mkdir -p -m 700 "$kept" && mkdir -p "$kept${p%/*}" && mv -- "$p" "$kept${p%/*}/" || move_failed "$p" "$kept"
 	done
 }
 

@@ -15,3 +15,12 @@ back_up_others() {
 		done
 	done
 }
+
+# move_failed PATH BACKUP: exits, after deleting the partial copy that mv leaves on a full disk. If the original lacks anything that the
+# copy has, mv may have begun to delete it, so the copy stays.
+move_failed() {
+	if copied=$(find "$2$1" 2>/dev/null) && printf '%s\n' "$copied" | (
+		while IFS= read -r entry; do [ -e "${entry#"$2"}" ] || [ -L "${entry#"$2"}" ] || exit 1; done
+	); then rm -rf -- "${2:?}${1:?}"; fi
+	die "$1 cannot be moved to $2${1%/*}; is there space?"
+}

@@ -92,3 +92,15 @@ func TestCleanSparesMounts(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedMoveDeletesOnlyARedundantCopy(t *testing.T) {
+	for copied, stays := range map[string]bool{"/member/db": false, "/member/wal": true} {
+		dir, kept := t.TempDir(), t.TempDir()
+		testenv.CreateFile(t, dir+"/member/db", "data", 0o600)
+		testenv.CreateFile(t, kept+dir+copied, "da", 0o600)
+		err := exec.Command("sh", "-c", cleanOthersText+`die() { exit 1; }; move_failed "$@"`, "sh", dir+"/member", kept).Run()
+		if _, gone := os.Stat(kept + dir + copied); err == nil || (gone == nil) != stays || fate(dir, "/member/db") != "left" {
+			t.Errorf("%s: %v, %v", copied, err, gone)
+		}
+	}
+}

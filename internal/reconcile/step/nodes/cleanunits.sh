@@ -22,7 +22,7 @@ back_up() {
 			mkdir -p -m 700 $AT_KEPT || die "$AT_KEPT cannot be created"
 			echo "kept $kept"
 		fi
-		mkdir -p -m 700 "$kept" && mkdir -p "$kept${p%/*}" && mv -- "$p" "$kept${p%/*}/" || die "$p cannot be moved to $kept${p%/*}; is there space?"
+		mkdir -p -m 700 "$kept" && mkdir -p "$kept${p%/*}" && mv -- "$p" "$kept${p%/*}/" || move_failed "$p" "$kept"
 	done
 }
 
