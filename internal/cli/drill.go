@@ -94,6 +94,11 @@ Exit codes: 0 all passed, 1 a budget was exceeded or a drill failed, 3 refused.`
 			fmt.Fprintf(cmd.ErrOrStderr(), "note: --seed %d repeats this selection\n", which.Seed)
 		}
 		chosen, err := r.Choose(cmd.Context(), which)
+		if errors.As(err, new(drill.RefusedError)) {
+			chosen.Skip(chosen.Drills)
+			chosen.Drills = nil
+			return errors.Join(err, writeIfNamed(to.junit, chosen.JUnit))
+		}
 		if err == nil && !f.json() {
 			_, err = fmt.Fprint(cmd.OutOrStdout(), chosen.Forecast())
 		} else if err == nil {
@@ -122,7 +127,7 @@ func (s *session) drills(cmd *cobra.Command, f form, r *drill.Runner, chosen dri
 	w := s.watch(cmd, f, "drill")
 	defer w.close()
 	r.Say = func(format string, args ...any) { w.note(engine.Note, fmt.Sprintf(format, args...), nil) }
-	report := drill.Report{Cluster: chosen.Cluster, At: chosen.At}
+	report := drill.Report{Cluster: chosen.Cluster, At: chosen.At, NotRun: chosen.NotRun}
 	for i := 0; i < len(chosen.Drills) && err == nil; i++ {
 		var d drill.Drill
 		if d, err = r.Run(ctx, chosen.Drills[i].Name); d.Verdict != "" {
@@ -131,13 +136,18 @@ func (s *session) drills(cmd *cobra.Command, f form, r *drill.Runner, chosen dri
 			if unkept := keepReport(w.journal.about, report); unkept != nil {
 				r.Say("the report could not be saved: %v", unkept)
 			}
+		} else if err != nil {
+			report.NotRun = append(report.NotRun, drill.NotRun{Name: chosen.Drills[i].Name, Why: err.Error(), Failed: true})
+		}
+		if err != nil {
+			report.Skip(chosen.Drills[i+1:])
 		}
 	}
 	_, left := r.Cleanup(context.WithoutCancel(ctx))
 	err = errors.Join(err, left, context.Cause(locked))
 	w.note(runEnd, "drill", err)
 	if w.close(); len(report.Drills) == 0 {
-		return err
+		return errors.Join(err, writeIfNamed(to.junit, report.JUnit))
 	}
 	showErr := to.show(cmd, f, report, nil) // even after a failure
 	return cmp.Or(err, showErr)

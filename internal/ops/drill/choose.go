@@ -55,10 +55,15 @@ func (r *Runner) choose(setup *Setup, c Choice) (Report, error) {
 	}
 	list.Drills = slices.DeleteFunc(list.Drills, func(d Drill) bool {
 		_, refused := r.admit(setup, d.Name)
-		err = cmp.Or(err, refused)
+		if err = cmp.Or(err, refused); refused != nil {
+			list.NotRun = append(list.NotRun, NotRun{Name: d.Name, Why: refused.Error()})
+		}
 		return refused != nil
 	})
 	if all := list.Drills; len(c.Names) > 0 || len(all) == 0 {
+		for i := range list.NotRun {
+			list.NotRun[i].Failed = true
+		}
 		return list, err
 	} else if c.Random > 0 {
 		rand.New(rand.NewPCG(c.Seed, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })

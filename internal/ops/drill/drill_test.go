@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/seconds"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // newSetup returns a healthy cluster in which cp1 leads etcd, and cp2 the controllers.
@@ -322,4 +323,12 @@ func TestSlowHostsAreStableOnlyIfAllowed(t *testing.T) {
 			t.Errorf("with %s: the slow lane is stable: %t, the silent one: %t", maxWait, slow, silent)
 		}
 	}
+}
+
+func TestJUnitHasRefusedDrills(t *testing.T) {
+	setup := newSetup(t, "")
+	setup.Flaws = []string{"etcd is down"}
+	report, _ := new(Runner).choose(setup, Choice{Names: []string{"cut@leader"}})
+	report.Skip([]Drill{{Name: "kill-etcd"}})
+	testenv.Contains(t, string(testenv.Must(report.JUnit())), `tests="2" failures="1" skipped="1"`, "cut@leader", "etcd is down", "<skipped")
 }

@@ -20,6 +20,20 @@ type Report struct {
 	Cluster string    `json:"cluster"`
 	At      time.Time `json:"at"`
 	Drills  []Drill   `json:"drills"`
+	NotRun  []NotRun  `json:"-"` // only for JUnit
+}
+
+// NotRun is a drill that was asked for, but not started.
+type NotRun struct {
+	Name, Why string
+	Failed    bool // it made the command fail
+}
+
+// Skip records drills that were not started because of another one.
+func (r *Report) Skip(drills []Drill) {
+	for _, d := range drills {
+		r.NotRun = append(r.NotRun, NotRun{Name: d.Name, Why: "another drill was refused or did not finish"})
+	}
 }
 
 // Drill holds a drill's predictions and, once it has run, its measurements.
@@ -268,6 +282,7 @@ func (r Report) JUnit() ([]byte, error) {
 		Class   string   `xml:"classname,attr"`
 		Time    float64  `xml:"time,attr"`
 		Failure *failure `xml:"failure"`
+		Skipped *failure `xml:"skipped"`
 		Out     string   `xml:"system-out"`
 	}
 	suite := struct {
@@ -275,13 +290,25 @@ func (r Report) JUnit() ([]byte, error) {
 		Name     string     `xml:"name,attr"`
 		Tests    int        `xml:"tests,attr"`
 		Failures int        `xml:"failures,attr"`
+		Skipped  int        `xml:"skipped,attr,omitempty"`
 		Cases    []testcase `xml:"testcase"`
-	}{Name: "drills of " + r.Cluster, Tests: len(r.Drills)}
+	}{Name: "drills of " + r.Cluster, Tests: len(r.Drills) + len(r.NotRun)}
 	for _, d := range r.Drills {
 		c := testcase{Name: d.Name, Class: r.Cluster, Time: d.Took.Duration().Seconds(), Out: Report{Drills: []Drill{d}}.Text(nil)}
 		if d.Verdict != Passed {
 			c.Failure = &failure{strings.Join(d.Problems, "; ")}
 			suite.Failures++
+		}
+		suite.Cases = append(suite.Cases, c)
+	}
+	for _, d := range r.NotRun {
+		c := testcase{Name: d.Name, Class: r.Cluster}
+		if d.Failed {
+			c.Failure = &failure{d.Why}
+			suite.Failures++
+		} else {
+			c.Skipped = &failure{d.Why}
+			suite.Skipped++
 		}
 		suite.Cases = append(suite.Cases, c)
 	}
