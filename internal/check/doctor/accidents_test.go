@@ -30,7 +30,8 @@ func wantFinding(t *testing.T, check func(say), want string) {
 }
 
 func withoutDNS(s *Seen) {
-	s.network = []podnetwork.Result{{Node: "w1", Problems: finding.List{{Problem: "pods cannot reach cluster DNS at 10.96.0.10 (timed out)"}}}}
+	s.network = []podnetwork.Result{{Node: "w1", Problems: finding.List{{Problem: "no DNS"}},
+		Losses: []podnetwork.Loss{{Problem: "no DNS", DNS: true, TimedOut: true}}}}
 }
 
 func TestDeletedObjects(t *testing.T) {
@@ -99,11 +100,12 @@ func TestForwardPolicy(t *testing.T) {
 		wantFinding(t, s.forwardPolicies, "")
 		withoutDNS(s)
 		wantFinding(t, s.forwardPolicies, want)
-		s.network[0].Problems[0].Problem = "queries that it forwards now fail (timed out)"
+		s.network[0].Losses[0].TimedOut = false
 		wantFinding(t, s.forwardPolicies, "")
 	}
 	unreached := finding.Finding{Host: "w1", Check: podnetwork.Check, Problem: "its pods cannot be reached from cp1"}
-	if !explains(finding.Finding{Host: "w1", Check: "forward"}, unreached, nil) {
+	s := &Seen{network: []podnetwork.Result{{Node: "w1", Losses: []podnetwork.Loss{{Problem: unreached.Problem, Inbound: true}}}}}
+	if !s.explains(finding.Finding{Host: "w1", Check: "forward"}, unreached, nil) {
 		t.Error("the policy's symptom is a cause of its own")
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"quorate.dev/quorate/internal/check/podnetwork"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
@@ -128,7 +129,7 @@ func (s *Seen) deletedAddons(found say) {
 		found(on, "unless the network plugin has replaced kube-proxy, "+fix+"; or, if it has, reboot the nodes to remove the old rules",
 			"the DaemonSet kube-system/kube-proxy does not exist")
 	}
-	if missed(coreDNS, func(id model.HostID) bool { return s.networkReports(id, "cannot reach cluster DNS") }) {
+	if missed(coreDNS, func(id model.HostID) bool { return s.lost(id, func(l podnetwork.Loss) bool { return l.DNS }) }) {
 		on, fix := s.recreate(coreDNS)
 		found(on, fix, "the Deployment kube-system/coredns does not exist")
 	}

@@ -127,7 +127,7 @@ func (s *Seen) Judge(problems, unknown []string) Report {
 	r.Events = append([]string{}, s.events...)
 	for _, c := range checks {
 		c.find(s, func(on model.HostID, fix, format string, args ...any) {
-			r.add(finding.Finding{Level: finding.Error, Check: c.name, Host: string(on), Problem: fmt.Sprintf(format, args...), Fix: fix},
+			r.add(s, finding.Finding{Level: finding.Error, Check: c.name, Host: string(on), Problem: fmt.Sprintf(format, args...), Fix: fix},
 				strings.Fields(c.after))
 		})
 	}
@@ -139,8 +139,8 @@ func (s *Seen) Judge(problems, unknown []string) Report {
 	return r
 }
 
-func (r *Report) add(c finding.Finding, after []string) {
-	if i := slices.IndexFunc(r.Causes, func(d finding.Finding) bool { return explains(d, c, after) }); i >= 0 {
+func (r *Report) add(s *Seen, c finding.Finding, after []string) {
+	if i := slices.IndexFunc(r.Causes, func(d finding.Finding) bool { return s.explains(d, c, after) }); i >= 0 {
 		r.Causes[i].Symptoms = append(r.Causes[i].Symptoms, c.Problem)
 		return
 	}

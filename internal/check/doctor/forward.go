@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"quorate.dev/quorate/internal/check/podnetwork"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/lists"
@@ -21,7 +22,7 @@ var acceptsPods = regexp.MustCompile(`(?im)cali|cilium|flannel|weave|kube-router
 // forwardPolicies reports a policy only where pod traffic is lost, because rules that are not recognized here may accept it.
 func (s *Seen) forwardPolicies(found say) {
 	lost := func(id model.HostID) bool {
-		return s.networkReports(id, "cannot reach") && s.networkReports(id, "(timed out)") || s.networkReports(id, "cannot be reached from")
+		return s.lost(id, func(l podnetwork.Loss) bool { return l.TimedOut || l.Inbound })
 	}
 	for _, id := range lists.Where(s.LoggedIn(), lost) {
 		pods, known := lists.Find(spec.Ranges(s.Goal.File.Spec.Network.PodCIDR), func(p netip.Prefix) bool { return p.Addr().Is4() })

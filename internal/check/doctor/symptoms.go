@@ -10,23 +10,23 @@ import (
 )
 
 // explains reports whether c is a likely symptom of an earlier finding. after lists the checks that explain c on its own host.
-func explains(cause, c finding.Finding, after []string) bool {
-	unreached := c.Check == podnetwork.Check && strings.Contains(c.Problem, "cannot reach")
+func (s *Seen) explains(cause, c finding.Finding, after []string) bool {
+	reports := func(is func(podnetwork.Loss) bool) bool {
+		return s.lost(model.HostID(c.Host), func(l podnetwork.Loss) bool { return l.Problem == c.Problem && is(l) })
+	}
 	switch cause.Check {
 	case "addon":
-		return unreached || c.Check == "kube-proxy" && strings.Contains(cause.Problem, kubeProxy.name)
+		return reports(func(l podnetwork.Loss) bool { return !l.Inbound }) ||
+			c.Check == "kube-proxy" && strings.Contains(cause.Problem, kubeProxy.name)
 	case "forward":
-		return unreached && (cause.Host == c.Host || strings.Contains(c.Problem, " on "+cause.Host+" ")) ||
-			cause.Host == c.Host && strings.Contains(c.Problem, "pods cannot be reached from")
+		return reports(func(l podnetwork.Loss) bool { return cause.Host == c.Host || cause.Host == string(l.To) })
 	case "checkpoint": // the kubelet is down
 		cause.Check = "service"
 	}
 	return cause.Host == c.Host && slices.Contains(after, cause.Check)
 }
 
-// networkReports reports whether a node has a problem with the pod network that contains a text.
-func (s *Seen) networkReports(id model.HostID, text string) bool {
-	return slices.ContainsFunc(s.network, func(r podnetwork.Result) bool {
-		return r.Node == id && slices.ContainsFunc(r.Problems, func(f finding.Finding) bool { return strings.Contains(f.Problem, text) })
-	})
+// lost reports whether a node has a failed request of some kind.
+func (s *Seen) lost(id model.HostID, is func(podnetwork.Loss) bool) bool {
+	return slices.ContainsFunc(s.network, func(r podnetwork.Result) bool { return r.Node == id && slices.ContainsFunc(r.Losses, is) })
 }

@@ -33,7 +33,7 @@ func (o *objects) findCause(r *Result, explain func(corev1.Pod) string) {
 		return
 	}
 	symptoms := lists.Map(r.Problems, func(f finding.Finding) string { return f.Problem })
-	r.Problems = nil
+	r.Problems, r.Losses = nil, nil
 	r.add(finding.Error, "look for the cause with `kubectl -n "+p.Namespace+" describe pod "+p.Name+"`",
 		"the pod network needs %s, which is not running: %s", p.Name, explain(p))
 	r.Problems[0].Symptoms = symptoms

@@ -31,10 +31,34 @@ type Result struct {
 	Problems finding.List
 	// Unknown lists the checks that were inconclusive, and Skipped those that cannot be run on this cluster.
 	Unknown, Skipped []string
+	// Losses has the details of the problems that are failed requests.
+	Losses []Loss
 
 	permanent   bool // waiting cannot help
 	starting    bool // the node or its test pod is not ready yet
 	unreachable bool // the host could not be queried
+}
+
+// Loss is a failed request.
+type Loss struct {
+	Problem  string       // the text of the finding that reports it
+	To       model.HostID // the destination's node, if it has one
+	Inbound  bool         // other nodes sent it to this one; no other details are set
+	DNS      bool         // it went to the pods' name server
+	TimedOut bool
+}
+
+// lost records the requests that the last problem reports.
+func (r *Result) lost(requests ...request) {
+	for _, q := range requests {
+		l := Loss{Problem: r.Problems[len(r.Problems)-1].Problem, DNS: q.kind == toDNS && q.endpoint == nil, TimedOut: q.failure == "timed out"}
+		if q.peer != nil {
+			l.To = q.peer.id
+		} else if q.endpoint != nil {
+			l.To = q.endpoint.node
+		}
+		r.Losses = append(r.Losses, l)
+	}
 }
 
 // Failed reports whether the node has an error.

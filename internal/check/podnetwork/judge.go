@@ -171,9 +171,10 @@ func (j judge) failures(n *node, r *Result) {
 	if _, hasDNS := j.dnsService(); j.manual() && (remote || !hasDNS) {
 		level, fix = finding.Warning, "quorate does not manage this pod network; add any routes and Service proxy that the node needs"
 	}
-	var certain []string
+	var certain []request
+	describe := func(q request) string { return fmt.Sprintf("%s (%s)", q.what, q.failure) }
 	for _, q := range failed {
-		what := fmt.Sprintf("%s (%s)", q.what, q.failure)
+		what := describe(q)
 		usesDNSPods := q.kind == toService || q.kind == toDNS
 		switch policy := j.policyFor(q); {
 		case n.pod == nil && q.kind != toPeer && q.endpoint == nil && q.failure == "network is unreachable":
@@ -181,18 +182,21 @@ func (j judge) failures(n *node, r *Result) {
 		case usesDNSPods && !j.dnsScheduled():
 			r.add(finding.Warning, "make sure that cluster DNS is installed and has a node to run on",
 				"%s cannot reach %s, and no DNS pod is scheduled on a working node", source, what)
+			r.lost(q)
 		case usesDNSPods && !slices.ContainsFunc(j.dnsPods(), func(p corev1.Pod) bool { return kubeapi.PodReady(&p) }):
 			r.add(level, fix, "%s cannot reach %s, and no DNS pod is ready", source, what)
+			r.lost(q)
 		case policy != "" && n.pod == nil:
 			r.Skipped = append(r.Skipped, fmt.Sprintf("%s, because %s may block requests from the host", q.what, policy))
 		case policy != "":
 			r.Unknown = append(r.Unknown, fmt.Sprintf("%s: the request failed (%s), possibly because of %s", q.what, q.failure, policy))
 		default:
-			certain = append(certain, what)
+			certain = append(certain, q)
 		}
 	}
 	if len(certain) > 0 {
-		r.add(level, fix, "%s cannot reach %s", source, strings.Join(certain, ", "))
+		r.add(level, fix, "%s cannot reach %s", source, strings.Join(lists.Map(certain, describe), ", "))
+		r.lost(certain...)
 	}
 }
 
@@ -256,6 +260,7 @@ func (j judge) unreached(n *node, r *Result) {
 	}
 	if len(from) > 0 {
 		r.add(level, fixes[toPeer], "its pods cannot be reached from %s", model.Join(from, ", "))
+		r.Losses = append(r.Losses, Loss{Problem: r.Problems[len(r.Problems)-1].Problem, Inbound: true})
 	}
 }
 

@@ -191,3 +191,15 @@ func TestWaitsOnlyWhileThatCanHelp(t *testing.T) {
 		t.Error("a host that is off is waited for")
 	}
 }
+
+func TestLosses(t *testing.T) {
+	for fails, want := range map[string]Loss{"c>dns": {DNS: true, TimedOut: true}, "c>a": {To: "a", TimedOut: true},
+		"a>c b>c": {Inbound: true}} {
+		j := healthy()
+		verdicts(j, fails)
+		r := j.node(j.tested[2])
+		if want.Problem = r.Problems[0].Problem; len(r.Losses) != 1 || r.Losses[0] != want {
+			t.Errorf("%s: %+v", fails, r.Losses)
+		}
+	}
+}
