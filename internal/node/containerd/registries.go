@@ -25,7 +25,8 @@ type Registries struct {
 }
 
 // ReadRegistries reads a configuration. read returns the contents of the files that match a pattern, by path. Invalid files are skipped.
-func ReadRegistries(config string, read func(pattern string) (map[string]string, error)) (Registries, error) {
+// implicit are the imports of a main file without that key.
+func ReadRegistries(config string, read func(pattern string) (map[string]string, error), implicit ...string) (Registries, error) {
 	r, patterns := Registries{Mirrors: map[string][]string{}}, []string{config}
 	r.tls, r.logins, r.headers = map[string]any{}, map[string]any{}, map[string]any{}
 	for i := 0; i < len(patterns); i++ {
@@ -35,6 +36,9 @@ func ReadRegistries(config string, read func(pattern string) (map[string]string,
 		}
 		for _, file := range slices.Sorted(maps.Keys(files)) {
 			root := parse(files[file])
+			if _, explicit := root["imports"]; i == 0 && !explicit {
+				patterns = lists.Add(patterns, implicit...)
+			}
 			for _, pattern := range texts(root["imports"]) {
 				patterns = lists.Add(patterns, edit.Resolve(path.Dir(file), pattern))
 			}

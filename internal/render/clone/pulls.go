@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/containerd"
@@ -24,6 +25,7 @@ import (
 // PullSource is what the image pulls of an existing node depend on.
 type PullSource struct {
 	Runtime []string          // the command line of its container runtime; a single "" if that is not running
+	Version string            // the output of the runtime's --version
 	Kubelet string            // the command line of its kubelet
 	Proxy   string            // the runtime's proxy variables, as lines of NAME=VALUE
 	Hosts   string            // its hosts file
@@ -125,7 +127,7 @@ func (p *pulls) registries() error {
 	}
 	flags := edit.ReadArguments(p.Runtime[1:])
 	config := cmp.Or(flags.One("config"), flags.One("c"), layout.Kubeadm().Containerd.Config)
-	found, err := containerd.ReadRegistries(config, p.Read)
+	found, err := containerd.ReadRegistries(config, p.Read, p.implicitImports()...)
 	if err != nil {
 		return err
 	}
@@ -142,6 +144,16 @@ func (p *pulls) registries() error {
 		found.Dirs = []string{path.Join(path.Dir(config), "certs.d")}
 	}
 	return p.hostsDirs(found)
+}
+
+var runtimeVersion = regexp.MustCompile(`\d+\.\d+\.\d+`)
+
+// implicitImports returns what containerd imports by default. Before 2.3.9, drop-ins have no effect unless config.toml names them.
+func (p *pulls) implicitImports() []string {
+	if release.Compare(runtimeVersion.FindString(p.Version), "2.3.9") < 0 {
+		return nil
+	}
+	return []string{layout.Kubeadm().Containerd.DropIns() + "/*.toml"}
 }
 
 // hostsDirs takes each registry's settings from the first place that has any.

@@ -59,3 +59,15 @@ func TestPullSettings(t *testing.T) {
 		t.Errorf("a host with its own runtime gets %q", files)
 	}
 }
+
+func TestImplicitDropInsAreCopiedIfInEffect(t *testing.T) {
+	for i, c := range []struct{ version, config string }{{"v2.3.9", "version = 3"}, {"v2.3.9", "imports = []"}, {"v2.3.8", "version = 3"}} {
+		s := pullSource(map[string]string{"/etc/containerd/config.toml": c.config,
+			"/etc/containerd/conf.d/hub.toml": registryTable + "mirrors.'docker.io'.endpoint = ['https://hub.test']"})
+		s.Version = "containerd github.com/containerd/containerd/v2 " + c.version + " 0123abc"
+		files, _, err := s.For(componenttest.Prod("w1"), "")
+		if err != nil || strings.Contains(files["/etc/containerd/certs.d/docker.io/hosts.toml"], "hub.test") != (i == 0) {
+			t.Errorf("%+v: %q, %v", c, files, err)
+		}
+	}
+}

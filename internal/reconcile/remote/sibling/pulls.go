@@ -87,7 +87,7 @@ func readPullSource(ctx context.Context, from host.Runner, at layout.Layout) (cl
 		Secret: true})
 	return clone.PullSource{
 		Runtime: strings.Split(a.Text("runtime"), "\n"), Kubelet: a.Text("kubelet"), Proxy: a.Text("proxy"), Hosts: a.Text("hosts"),
-		Logins: a.Text("logins"), CAs: partsOf(a, "ca "),
+		Version: a.Text("version"), Logins: a.Text("logins"), CAs: partsOf(a, "ca "),
 		Read: func(pattern string) (map[string]string, error) {
 			found, err := host.Query(ctx, from, host.Script{What: what, Text: matchingScript, Args: []string{pattern}, Secret: true})
 			return partsOf(found, "file "), err

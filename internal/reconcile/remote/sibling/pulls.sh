@@ -4,6 +4,7 @@ words() { [ ! -e "$1" ] || tr '\0' '\n' <"$1"; }
 variable() { words "$1/environ" | sed -n "s/^$2=//p"; }
 runtime=$(process $UNIT_CONTAINERD) kubelet=$(process $UNIT_KUBELET)
 frame "runtime"; words "$runtime/cmdline"
+frame "version"; ! grep -qsx containerd "$runtime/comm" || "$runtime/exe" --version 2>/dev/null || true
 frame "kubelet"; words "$kubelet/cmdline"
 frame "proxy"; words "$runtime/environ" | grep -iE '^(https?|no)_proxy='
 frame "hosts"; cat /etc/hosts
