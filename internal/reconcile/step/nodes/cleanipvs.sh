@@ -1,5 +1,6 @@
 # clean_ipvs: removes what kube-proxy leaves in IPVS mode, once its iptables rules are gone. As long as kube-ipvs0 exists, the host responds
-# for the external addresses of Services. Virtual servers may be another program's unless they have such an address or a node port.
+# for the external addresses of Services. Virtual servers may be another program's unless they have such an address, or a
+# port that kube-proxy's IP sets list as a node port for their protocol.
 clean_ipvs() {
 	ip link show kube-ipvs0 >/dev/null || return 0
 	service_ips=" $(ip -o addr show dev kube-ipvs0 | awk '{ sub("/.*", "", $4); printf "%s [%s] ", $4, $4 }')"
@@ -7,7 +8,7 @@ clean_ipvs() {
 		[ "$verb" = -A ] && [ "$protocol" != -f ] || continue
 		case $service_ips in
 		*" ${server%:*} "*) ;;
-		*) [ "${server##*:}" -ge 30000 ] && [ "${server##*:}" -le 32767 ] || continue ;;
+		*) is_node_port "$protocol" "$server" || continue ;;
 		esac
 		ipvsadm -D "$protocol" "$server"
 	done
@@ -20,3 +21,13 @@ clean_ipvs() {
 	ip link delete kube-ipvs0
 	return 0
 } 2>/dev/null
+
+# is_node_port PROTOCOL ADDRESS:PORT, as ipvsadm prints them.
+is_node_port() {
+	case $2 in \[*) node_ports=KUBE-6-NODE-PORT ;; *) node_ports=KUBE-NODE-PORT ;; esac
+	case $1 in
+	-t) ipset -q test $node_ports-TCP "${2##*:}" ;;
+	-u) ipset -q test $node_ports-UDP "${2##*:}" ;;
+	*) ipset -q test $node_ports-SCTP-HASH "$(echo "${2%:*}" | tr -d '[]'),sctp:${2##*:}" ;;
+	esac
+}
