@@ -114,6 +114,12 @@ const (
 	OnlyMasterTaint // it has that taint, and not the control-plane taint
 )
 
+// ProxySettings is empty unless an adopted kube-proxy pod is known to lack settings of the cluster file.
+type ProxySettings struct {
+	Outdated string // why it has to restart
+	Refusal  string // why the settings cannot work
+}
+
 // Host is the state of one machine. Hosts can be compared with ==.
 type Host struct {
 	Roles   Role
@@ -169,6 +175,7 @@ type Host struct {
 	OldestKubelet    int         // the oldest minor version that its kubelet may keep for now; 0 if it must have the desired one
 	Unlisted         bool        // an unmanaged node or etcd member: no cluster file is known to have listed it
 
+	ProxySettings ProxySettings // observed state only
 	UnusableImage UnusableImage // desired state only
 
 	// KubeletServer is the server in an adopted kubelet's kubeconfig. For a kubelet that quorate installed, the server is part

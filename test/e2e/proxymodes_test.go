@@ -16,7 +16,8 @@ import (
 
 const podFailoverTarget = 3 * time.Second
 
-// testAdoptedIPTables grows, breaks and shrinks a kubeadm cluster in iptables mode. w1 and cp3 use the legacy backend.
+// testAdoptedIPTables grows, breaks and shrinks a kubeadm cluster in iptables mode, and switches it to nftables. w1 and cp3
+// use the legacy backend.
 func testAdoptedIPTables(t *testing.T, c *cluster) {
 	for _, h := range []string{"w1", "cp3"} {
 		c.on(t, h, `update-alternatives --set iptables /usr/sbin/iptables-legacy
@@ -27,11 +28,13 @@ update-alternatives --set ip6tables /usr/sbin/ip6tables-legacy`)
 	c.adopted(t, "", "cp1", "w1")
 	c.growsBehindBuiltin(t)
 	c.joins(t, "cp3", spec.RoleControlPlane)
+	c.spares = nil
 	c.probed(t)
 	c.networked(t, "cp1", "cp2", "cp3", "w1")
 	for _, h := range c.of("") {
 		c.awaitScript(t, h+" has the rules in its own backend", h, `iptables-save -t nat | grep -q KUBE-SVC-`)
 	}
+	c.shared = c.inventory.Spec.ControlPlaneEndpoint // the adopted certificate lacks the loopback address
 	c.endpoints(t, "w1", c.controlPlanes()...)
 	pod := c.clientPod(t, "w1")
 	took := failsOver(t, pod, "cp3", func() error { return c.Cut(t.Context(), "cp3") })
@@ -41,13 +44,49 @@ update-alternatives --set ip6tables /usr/sbin/ip6tables-legacy`)
 	c.settles(t)
 	testDrill(t, c)
 
+	c.byHand(t, "delete", "deployment", "web") // no other node would run it
 	c.leaves(t, "w1")
 	c.converge(t)
 	c.hasNone(t, "w1", `{ iptables-legacy-save; iptables-nft-save 2>&1; } | sed -n /KUBE-/p`)
+
+	badProxySetting(t, c)
+	c.edit(t, nftablesMode)
+	c.plan(t).want(t, 2).says(t, "changed: mode").says(t, "NodePorts")
+	c.begin(t).killedAfter(t, "configure-proxy")
+	c.converge(t)
+	for _, h := range c.controlPlanes() {
+		c.usesOnlyNFTables(t, h)
+	}
 }
 
-// testAdoptedIPVS adds a worker to a kubeadm cluster in IPVS mode, and removes it. That worker is cp1, because the lab's first host is the
-// virtual machine.
+func nftablesMode(f *spec.Cluster) { f.Spec.Network.ProxyMode = "nftables" }
+
+// badProxySetting applies a setting with which kube-proxy exits, because etcd has its port.
+func badProxySetting(t *testing.T, c *cluster) {
+	untouched := func() string {
+		return c.byHand(t, "-n", "kube-system", "get", "configmap", "kube-proxy", "-o", "jsonpath={.data}") +
+			c.on(t, "cp2", `pidof kube-proxy`) + " " + c.on(t, "cp3", `pidof kube-proxy`)
+	}
+	before := untouched()
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.KubeProxyConfiguration = map[string]any{"metricsBindAddress": "127.0.0.1:2381", "bindAddressHardFail": true}
+	})
+	c.apply(t).want(t, 1).says(t, "this node and the ConfigMap have the previous settings again")
+	if after := untouched(); after != before {
+		t.Errorf("the ConfigMap or another node has changed from\n%s\nto\n%s", before, after)
+	}
+	c.edit(t, func(f *spec.Cluster) { f.Spec.KubeProxyConfiguration = nil })
+}
+
+// usesOnlyNFTables checks that Services work on a host, and that it has no rules for them from another mode.
+func (c *cluster) usesOnlyNFTables(t *testing.T, host string) {
+	t.Helper()
+	c.on(t, host, `nft list table ip kube-proxy >/dev/null && curl -fsSk -m 20 https://10.96.0.1/version`)
+	c.hasNone(t, host, `{ ip -o link; iptables-save; cat /proc/net/ip_vs; } 2>&1 | sed -nE '/kube-ipvs0|KUBE-(SERVICES|SVC|SEP)|^(TCP|UDP) /p'`)
+}
+
+// testAdoptedIPVS adds a worker to a kubeadm cluster in IPVS mode, switches to nftables and back, and removes the worker. That is cp1,
+// because the lab's first host is the virtual machine.
 func testAdoptedIPVS(t *testing.T, c *cluster) {
 	const worker = "cp1"
 	kubectl := func(args ...string) string {
@@ -87,6 +126,15 @@ xargs -I @ nsenter --net=@ curl --fail-early -fsSk -m 10 --http1.1 -H 'Connectio
 	kubectl("delete", "deployment", "web")
 	c.settles(t)
 
+	c.edit(t, nftablesMode)
+	c.apply(t).want(t, 0).says(t, "leaves IPVS mode")
+	c.usesOnlyNFTables(t, worker)
+
+	// The containers cannot follow, so the switch back is a manual one.
+	ipvsInConfigMap(kubectl)
+	kubectl("-n", "kube-system", "delete", "pod", "-l", "k8s-app=kube-proxy", "--field-selector", "spec.nodeName="+worker)
+	c.awaitOutput(t, "IPVS is in use again", "2", worker, `grep -c ':192B ' /proc/net/ip_vs || true`)
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Network.ProxyMode = "ipvs" })
 	c.leaves(t, worker)
 	c.apply(t).want(t, 0).says(t, "IPVS rules")
 	c.hasNone(t, worker, `{ ip -o link; iptables-save; } | sed -n '/kube-ipvs0/p; /KUBE-/p'`)
@@ -94,11 +142,17 @@ xargs -I @ nsenter --net=@ curl --fail-early -fsSk -m 10 --http1.1 -H 'Connectio
 
 // ipvsOnFirstHost puts the cluster in IPVS mode. The containers cp2 and cp3 keep their mode, because their kernel may lack IPVS.
 func ipvsOnFirstHost(kubectl func(...string) string) {
-	before := kubectl("-n", "kube-system", "get", "configmap", "kube-proxy", "-o", `jsonpath={.data.config\.conf}`)
-	ipvs := strings.Replace(before, "mode: nftables", "mode: ipvs", 1)
-	patch := map[string]map[string]string{"data": {"config.conf": ipvs, "cp1": ipvs, "cp2": before, "cp3": before}}
-	kubectl("-n", "kube-system", "patch", "configmap", "kube-proxy", "-p", string(testenv.Must(json.Marshal(patch))))
-	kubectl("-n", "kube-system", "patch", "daemonset", "kube-proxy", "--type=json", "-p",
-		`[{"op": "replace", "path": "/spec/template/spec/containers/0/command/1", "value": "--config=/var/lib/kube-proxy/$(NODE_NAME)"}]`)
+	ipvsInConfigMap(kubectl)
+	kubectl("-n", "kube-system", "patch", "daemonset", "kube-proxy", "--type=json", "-p", `[
+{"op": "replace", "path": "/spec/template/spec/containers/0/command/1", "value": "--config=/var/lib/kube-proxy/$(NODE_NAME)"},
+{"op": "add", "path": "/spec/template/spec/volumes/0/configMap/items", "value": [{"key": "kubeconfig.conf", "path": "kubeconfig.conf"},
+  {"key": "config.conf", "path": "cp1"}, {"key": "containers", "path": "cp2"}, {"key": "containers", "path": "cp3"}]}]`)
 	kubectl("-n", "kube-system", "rollout", "status", "daemonset/kube-proxy", "--timeout=180s")
+}
+
+// ipvsInConfigMap changes the mode from nftables to IPVS, and keeps the previous configuration for the containers.
+func ipvsInConfigMap(kubectl func(...string) string) {
+	before := kubectl("-n", "kube-system", "get", "configmap", "kube-proxy", "-o", `jsonpath={.data.config\.conf}`)
+	data := map[string]string{"config.conf": strings.Replace(before, "mode: nftables", "mode: ipvs", 1), "containers": before}
+	kubectl("-n", "kube-system", "patch", "configmap", "kube-proxy", "-p", string(testenv.Must(json.Marshal(map[string]any{"data": data}))))
 }

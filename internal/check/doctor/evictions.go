@@ -29,9 +29,12 @@ type API interface {
 
 // deletes has the kinds of step that delete pods on their node, and rely on a controller to replace them.
 var deletes = map[string]func(*corev1.Pod) bool{
-	"drain":         kubeapi.Movable,
-	"restart-proxy": func(p *corev1.Pod) bool { return p.Labels["k8s-app"] == "kube-proxy" },
+	"drain":           kubeapi.Movable,
+	"restart-proxy":   kubeProxyPod,
+	"configure-proxy": kubeProxyPod,
 }
+
+func kubeProxyPod(p *corev1.Pod) bool { return p.Labels["k8s-app"] == "kube-proxy" }
 
 // alwaysDenied matches the denials of a pod's copy that its replacement would get too. A quota has room again after the eviction, and a
 // webhook's decision may depend on who asks.

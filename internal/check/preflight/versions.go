@@ -14,8 +14,7 @@ import (
 // Version thresholds.
 var (
 	triedSystemd = []int{247}     // the oldest that quorate was tested with (Debian 11)
-	proxyKernel  = []int{5, 13}   // the minimum for kube-proxy's nftables mode (pkg/util/kernel: NFTablesKubeProxyKernelVersion)
-	proxyNFT     = []int{1, 0, 1} // the minimum nft for that mode (sigs.k8s.io/knftables: New)
+	proxyNFT     = []int{1, 0, 1} // the minimum nft for kube-proxy's nftables mode (sigs.k8s.io/knftables: New)
 	otherSets    = []int{1, 1, 3} // the first nft whose sets crash older versions (github.com/kubernetes/kubernetes/issues/136786)
 )
 
@@ -38,7 +37,7 @@ func versions(t Target, h Host) (out finding.List) {
 		return out
 	}
 	const other = "or set spec.network.proxyMode: iptables, for the whole cluster"
-	if before(h.kernel, proxyKernel) {
+	if before(h.kernel, release.NFTablesKernel) {
 		out.Addf(finding.Error, "kernel", "boot a newer kernel (Debian 11 has one in bullseye-backports), "+other,
 			"Linux %s; kube-proxy needs 5.13 for nftables mode", h.kernel)
 	}

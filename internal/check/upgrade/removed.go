@@ -102,7 +102,11 @@ func (l *checker) inTreeVolumes(ctx context.Context, on model.HostID) error {
 // proxyMode reports a deprecated mode of kube-proxy.
 func (l *checker) proxyMode(mode any) {
 	if mode == "ipvs" && l.explains && l.crosses(release.IPVSDeprecated) {
-		l.before(release.IPVSDeprecated).note(finding.Note, "proxy", "plan a move to nftables or iptables mode",
+		how := "set spec.network.proxyMode: nftables and run `quorate apply`"
+		if l.ob.Goal.Layout.Origins.Cloned(model.Kubelet) {
+			how = "set the mode nftables in kube-proxy's configuration, and restart it on one node at a time"
+		}
+		l.before(release.IPVSDeprecated).note(finding.Note, "proxy", "from "+release.NFTablesMode.String()+" on, with Linux 5.13 or later, "+how,
 			"kube-proxy uses IPVS mode, which still works, but is deprecated since %s", release.IPVSDeprecated)
 	}
 }

@@ -23,6 +23,7 @@ type NodeStatus struct {
 	PodCIDR       string
 	Since         time.Time // when it registered
 	Version       string    // of its kubelet
+	Kernel        string
 	Labels        map[string]string
 	Taints        []corev1.Taint
 	Leaving       bool      // quorate has cordoned it for removal
@@ -55,7 +56,7 @@ func StatusOf(n corev1.Node) NodeStatus {
 	s := NodeStatus{Name: n.Name, Unschedulable: n.Spec.Unschedulable, PodCIDR: n.Spec.PodCIDR, Since: n.CreationTimestamp.Time,
 		Version: n.Status.NodeInfo.KubeletVersion, Labels: n.Labels, Taints: n.Spec.Taints, Settings: n.Annotations[settingsKey]}
 	s.Leaving, s.GivenUp = n.Annotations[leavingKey] != "", n.Annotations[givenUpKey] != ""
-	s.CRISocket = n.Annotations[criSocketKey]
+	s.CRISocket, s.Kernel = n.Annotations[criSocketKey], n.Status.NodeInfo.KernelVersion
 	if s.Leaving {
 		s.LeavingSince = leavingSince(n)
 	}

@@ -17,6 +17,8 @@ const (
 	Upgrades Since = 21
 
 	NFTablesByDefault Since = 30 // for older versions, spec.network.proxyMode defaults to iptables
+	NFTablesMode      Since = 31 // kube-proxy needs no feature gate for it
+	ProxySyncMetric   Since = 15 // kube-proxy reports when it last wrote its rules
 )
 
 // The API server.

@@ -1,5 +1,8 @@
 package release
 
+// NFTablesKernel is the oldest Linux for kube-proxy's nftables mode (pkg/util/kernel: NFTablesKubeProxyKernelVersion).
+var NFTablesKernel = []int{5, 13}
+
 // NFTCrashFixedIn returns the release to upgrade to if a version's upstream kube-proxy image fails on sets that nft 1.1.3 or later wrote
 // (github.com/kubernetes/kubernetes/issues/136786), or else "".
 func NFTCrashFixedIn(version string) string {

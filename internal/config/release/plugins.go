@@ -37,17 +37,17 @@ func PluginAddress(cni string) string {
 	return ""
 }
 
-// calicoForNFTables is the first Calico to rely on beside kube-proxy's nftables mode. Up to 3.31 its manifest
+// CalicoForNFTables is the first Calico to rely on beside kube-proxy's nftables mode. Up to 3.31 its manifest
 // selects iptables, and 3.32.0 crashes on tables that a newer nft than its own has written.
-const calicoForNFTables = "v3.32.1"
+const CalicoForNFTables = "v3.32.1"
 
 // ProxyModeConflict explains why a plugin may not work in a mode of kube-proxy, and what to use instead.
 // Both are empty if no conflict is known.
 func ProxyModeConflict(cni, proxyMode string) (problem, instead string) {
 	name, version := Plugin(cni)
-	if name != Calico || proxyMode != "nftables" || semver.Compare("v"+version, calicoForNFTables) >= 0 {
+	if name != Calico || proxyMode != "nftables" || semver.Compare("v"+version, CalicoForNFTables) >= 0 {
 		return "", ""
 	}
 	return "Calico " + version + " does not work reliably with kube-proxy in nftables mode",
-		"calico@" + calicoForNFTables + " or newer, or spec.network.proxyMode: iptables"
+		"calico@" + CalicoForNFTables + " or newer, or spec.network.proxyMode: iptables"
 }

@@ -21,6 +21,9 @@ func Default(c *Cluster, dir string) *Cluster {
 	}
 	out.Spec.Hosts = slices.Clone(c.Spec.Hosts)
 	out.Spec.canonicalAddresses()
+	if out.Spec.Adopted != nil && out.Spec.Origins().AdoptedKubeadm() && out.Spec.Network.ProxyMode == "" {
+		out.Spec.Network.KeepsProxyMode = true
+	}
 	if out.Spec.Adopted != nil && !release.NFTablesByDefault.In(out.Spec.Kubernetes.Version) {
 		out.Spec.Network.ProxyMode = cmp.Or(out.Spec.Network.ProxyMode, "iptables")
 	}

@@ -30,6 +30,9 @@ type Network struct {
 	ProxyMode     string `json:"proxyMode,omitempty" enum:"nftables,iptables,ipvs" default:"nftables"` // the mode of kube-proxy
 	DNSDomain     string `json:"dnsDomain,omitempty" default:"cluster.local"`                          // the DNS domain for Service names
 	NodePortRange string `json:"nodePortRange,omitempty" default:"30000-32767"`                        // the port range for NodePort Services
+
+	// KeepsProxyMode means that an adopted cluster's file has no proxyMode. The default is no request to switch.
+	KeepsProxyMode bool `json:"-"`
 }
 
 // The ranges of a cluster on IPv6 hosts whose file names none.

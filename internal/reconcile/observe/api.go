@@ -39,6 +39,7 @@ type APIView struct {
 	KubeletConfigs map[string]string `json:"-"`
 	// Proxies are the kube-proxy pods. They are queried only if one of them has no observed connection.
 	Proxies []kubeapi.Reader
+	Proxy   ProxyView `json:"-"` // only in an adopted cluster
 	// DNS are the pods of quorate's CoreDNS. They are queried only if too few are ready.
 	DNS       []kubeapi.Reader
 	Workloads Workloads

@@ -79,6 +79,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	}
 	if o.API.Err == nil && g.Layout.Origins.AdoptedKubeadm() {
 		o.adoptedAddons(g, &c)
+		o.proxySettings(g, &c)
 	}
 	return c
 }

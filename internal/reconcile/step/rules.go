@@ -39,6 +39,7 @@ func Rules() []plan.Rule {
 		certs.PublishRule,
 		endpoint.ProxyRule, each(endpoint.RetireRule), each(endpoint.RetireSharedRule), each(endpoint.KubeVIPRule),
 		each(nodes.ConfigureRule), each(nodes.MasterRule),
+		addons.ProxyRule,
 		timer.Rule, each(timer.RecorderRule),
 		recovery.FinishRule,
 		nodes.LeaveRule, nodes.ForgetRule,
