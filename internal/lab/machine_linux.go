@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -20,17 +21,6 @@ var machineTools = map[string]string{emulator: "qemu-system-x86", "qemu-img": "q
 // machineLimit is how long an emulated VM on a busy machine may take to accept SSH logins, or to power off.
 const machineLimit = 5 * time.Minute
 
-// unused are units that a lab does not need, and that add seconds to the boot of an emulated VM.
-var unused = []string{"e2scrub_reap.service", "e2scrub_all.timer", "fstrim.timer", "dpkg-db-backup.timer", "apt-daily.timer",
-	"apt-daily-upgrade.timer", "getty@tty1.service", "serial-getty@ttyS0.service", "systemd-pstore.service"}
-
-// quick holds kernel parameters for speed. Under emulation, the kernel otherwise distrusts the TSC, and picks a clock for which every
-// read is a system call and a device access.
-const quick = "tsc=reliable mitigations=off init_on_alloc=0 preempt=none"
-
-// sturdy holds kernel parameters that tolerate late timers, and reboot after a crash.
-const sturdy = "no_timer_check oops=panic panic=1"
-
 // calm is a systemd-tmpfiles configuration that reduces context switches in an emulated VM. Each one flushes the emulator's caches, and
 // at the usual thousands per second, kubeadm's control plane fails its probes. Nothing here may make the kernel patch its own code
 // (sched/preempt, sched/features): that can hang the emulator.
@@ -41,14 +31,19 @@ w- /sys/kernel/debug/sched/latency_ns - - - - 60000000
 w- /sys/kernel/debug/sched/base_slice_ns - - - - 20000000
 `
 
-// toDisk turns the file system at root into a VM disk in dir, and moves its kernel and initrd next to it.
+// toDisk turns the file system at root into a VM disk in dir, and puts its kernel and initrd next to it.
 func (r recipe) toDisk(ctx context.Context, dir, root string) error {
 	for file, pattern := range map[string]string{"vmlinuz": "boot/vmlinuz-*", "initrd": "boot/initrd.img-*"} {
 		found, err := filepath.Glob(filepath.Join(root, pattern))
 		if err != nil || len(found) != 1 {
 			return fmt.Errorf("find the virtual machine kernel: %d files match %s: %w", len(found), pattern, err)
 		}
-		if err := os.Rename(found[0], filepath.Join(dir, file)); err != nil {
+		if err := os.Link(found[0], filepath.Join(dir, file)); err != nil {
+			return err
+		}
+	}
+	if slices.Contains(r.Packages, grubPackage) {
+		if err := os.Rename(filepath.Join(root, grubImage), filepath.Join(dir, grubImage)); err != nil {
 			return err
 		}
 	}
@@ -109,18 +104,12 @@ func (l *Lab) qemu(ctx context.Context, h Host) ([]string, error) {
 			return nil, fmt.Errorf("connect its network interface: %w", err)
 		}
 	}
-	address, security := h.Address.As4(), ""
-	if h.SELinux {
-		security = " security=selinux"
-	}
+	address := h.Address.As4()
 	drive := func(file, more string) string {
 		return "if=virtio,file=" + strings.ReplaceAll(filepath.Join(l.hostDir(h.Name), file), ",", ",,") + more
 	}
-	return append(append([]string{emulator, "-name", machineName(l.Subnet, h.Name)}, cpu...),
+	return append(slices.Concat([]string{emulator, "-name", machineName(l.Subnet, h.Name)}, cpu, h.bootArguments()),
 		"-smp", "2", "-m", "2048", "-nodefaults", "-no-user-config", "-display", "none", "-serial", "stdio",
-		"-kernel", filepath.Join(h.Image, "vmlinuz"), "-initrd", filepath.Join(h.Image, "initrd"),
-		"-append", "root=/dev/vda rw console=ttyS0 quiet 8250.nr_uarts=1 "+quick+" "+sturdy+security+
-			" systemd.mask="+strings.Join(unused, " systemd.mask="),
 		// cache=unsafe is enough: flushed data is in this machine's page cache, which outlives the guest.
 		"-drive", drive("disk", ",format=qcow2,discard=unmap,cache=unsafe"),
 		"-drive", drive("identity", ",format=raw,readonly=on"),
@@ -128,4 +117,12 @@ func (l *Lab) qemu(ctx context.Context, h Host) ([]string, error) {
 		"-device", fmt.Sprintf("virtio-net-pci,netdev=net,mac=52:54:00:71:%02x:%02x", l.Subnet, address[3]),
 		"-device", "virtio-rng-pci", "-qmp", "unix:"+l.monitor(h.Name)+",server=on,wait=off",
 	), nil
+}
+
+// bootArguments returns the arguments with which QEMU loads GRUB, or else the kernel.
+func (h Host) bootArguments() []string {
+	if slices.Contains(h.Packages, grubPackage) {
+		return []string{"-kernel", filepath.Join(h.Image, grubImage)}
+	}
+	return []string{"-kernel", filepath.Join(h.Image, "vmlinuz"), "-initrd", filepath.Join(h.Image, "initrd"), "-append", h.kernelParameters()}
 }

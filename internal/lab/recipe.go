@@ -120,6 +120,9 @@ func (h Host) recipe() recipe {
 		r = machineRecipe(h.OS)
 	}
 	r.Packages = append(r.Packages, h.Packages...)
+	if h.Machine && slices.Contains(h.Packages, grubPackage) {
+		r.addGRUB(h.kernelParameters())
+	}
 	return r
 }
 

@@ -178,6 +178,7 @@ var scenarios = []scenario{
 	{"adopt-worker-proxy", inRelease, 150, hosts(2, 1), nil, testAdoptWorkerProxy, adoption},
 	{"adopt-keepalived", inRelease, 150, hosts(2, 0), nil, testAdoptKeepalived, adoption},
 	{"adopt-kube-vip", inRelease, 600, hosts(3, 0), nil, testAdoptKubeVIP, adoption},
+	{"roll-containerd", inRelease, 360, hosts(1, 1).on(upgradeFrom), nil, testRollContainerd, recipes},
 	{"adopt-debian-runtime", inRelease, 240, hosts(1, 1).on(upgradeFrom), nil, testAdoptDebianRuntime, adoption},
 	{"adopt-workload-etcd", inRelease, 200, byKubeadm, nil, testAdoptWorkloadEtcd, adoption},
 	{"adopt-moved-data", inRelease, 200, adoptedKubeadm, nil, testAdoptMovedData, adoption},
@@ -248,6 +249,7 @@ var scenarios = []scenario{
 	{"haproxy-ipv6", inRelease, 90, hosts(1, 1, "--ip", "6", "--etcd", "1", "--load-balancers", "2"), nil, testNetworkBalancers, balancing},
 	{"haproxy-triple-failure", inRelease, 480, procedureLab, nil, testProcedureDHAProxy, balancing},
 	{"vm-reboot", inRelease, 900, hosts(1, 1, "--vm", vmsThatFit), nil, testMachines, labs},
+	{"vm-roll", inRelease, 600, hosts(1, 0, "--vm", "1", "--packages", "grub-pc-bin"), nil, testRollMachine, recipes},
 	{"vm-adopt", inRelease, 900, hosts(1, 1, "--vm", vmsThatFit), nil, testMachinesAdopted, adoption},
 	{"vm-demo", inRelease, 1600, hosts(1, 0, "--vm", "1", "--packages", demoPackages), nil, testDemoInMachine, labs},
 	{"vm-acceptance", inRelease, 1800, hosts(3, 0, "--vm", "1").on(upgradeTo), nil, testAcceptanceMachine, accepting},
@@ -280,6 +282,7 @@ var scenarios = []scenario{
 	{"old-kubeadm", inRelease, 480, withDocker(4, 1), nil, testOldKubeadm, adoption},
 	{"old-units", inRelease, 240, withDocker(3, 1), nil, testOldUnits, handWritten},
 	{"old-in-place", inRelease, 480, withDocker(1, 1), nil, testOldInPlace, upgrading},
+	{"roll-docker", inRelease, 420, withDocker(1, 1), nil, testRollDocker, recipes},
 	{"neglected", inRelease, 3600, withDocker(4, 2), nil, testNeglected, upgrading},
 
 	// Before a release: crash trials, drills and fuzzing at full size.

@@ -125,7 +125,7 @@ func (l *checker) unit(id model.HostID, v model.Component, is service.State) {
 	if v == model.Kubelet && f.CgroupV1 && release.NoCgroupV1.In(l.To) && config["failCgroupV1"] != false &&
 		flags.One("fail-cgroupv1") != "false" {
 		at := l.before(release.NoCgroupV1).under("the kubelet does not start on cgroup v1, which these nodes use", string(id))
-		at.note(finding.Error, "cgroups", "boot it with cgroup v2, or set failCgroupV1: false in "+file,
+		at.note(finding.Error, "cgroups", "run `quorate roll --recipe cgroup-v2`; or set failCgroupV1: false in "+file,
 			"%s uses cgroup v1, on which the kubelet does not start since %s", id, release.NoCgroupV1)
 	}
 	if f.ReadOnlyUsr && strings.HasPrefix(is.Argv[0], "/usr/") {

@@ -41,9 +41,9 @@ func (l *checker) runtimes(ctx context.Context) (err error) {
 }
 
 func (l *checker) docker(ids []model.HostID) {
-	fix := "first migrate them to containerd"
+	fix := "migrate them with `quorate roll --recipe docker-to-containerd`"
 	if !l.ob.Have.Origins.Cloned(model.Kubelet) { // a clone would use Docker too
-		fix += ", or replace them with new nodes"
+		fix += "; or replace them with new nodes"
 	}
 	adapter := lists.Where(ids, func(id model.HostID) bool { return l.ob.Facts[id].Runtimes["cri-dockerd"] != "" })
 	if len(adapter) > 0 {
@@ -57,17 +57,33 @@ func (l *checker) docker(ids []model.HostID) {
 }
 
 func (l *checker) containerd(versions map[string]string) {
-	const fix = "upgrade containerd manually: quorate does not upgrade a runtime that it did not install"
 	if m := release.ContainerdRequired; l.below(m, versions) != "" {
-		l.before(m.Since).note(finding.Error, "runtimes", fix, "%s needs CRI v1, and so containerd %s or newer: %s", m.Since,
-			release.Series(m.Version), l.below(m, versions))
+		l.before(m.Since).note(finding.Error, "runtimes", l.containerdFix(m, versions),
+			"%s needs CRI v1, and so containerd %s or newer: %s", m.Since, release.Series(m.Version), l.below(m, versions))
 	}
 	unmet := lists.Where(release.ContainerdRecommended, func(m release.Minimum) bool { return l.below(m, versions) != "" })
 	if len(unmet) > 0 {
 		m := unmet[len(unmet)-1]
-		l.before(unmet[0].Since).note(finding.Warning, "runtimes", fix,
+		l.before(unmet[0].Since).note(finding.Warning, "runtimes", l.containerdFix(m, versions),
 			"containerd recommends %s or newer for Kubernetes %s; these nodes run an older version: %s", m.Version, m.Since, l.below(m, versions))
 	}
+}
+
+// containerdFix names the recipe only if that meets the minimum on every node: it leaves an existing containerd 2 as it is.
+func (l *checker) containerdFix(m release.Minimum, versions map[string]string) string {
+	for _, version := range versions {
+		if m.Unmet(l.To, version) && !strings.HasPrefix(version, "1.") {
+			return "upgrade containerd manually: quorate does not upgrade a containerd 2 that it did not install"
+		}
+	}
+	fix := "run `quorate roll --recipe containerd-2`"
+	if m.Unmet(l.To, l.ob.Goal.Artifacts.Versions.Containerd) {
+		fix = "set spec.artifacts.versions.containerd to " + release.Recommended("containerd") + ", and " + fix
+	}
+	if !release.CRIv1.In(l.running()) {
+		fix = "at " + release.CRIv1.String() + " or later, " + fix
+	}
+	return fix
 }
 
 // below lists the nodes whose version of a program is too old for the target.

@@ -60,7 +60,7 @@ func (l *checker) changes() map[release.Since][]string {
 	return at
 }
 
-var pluralFix = strings.NewReplacer("remove it ", "remove them ", "boot it ", "boot them ", "move its ", "move their ")
+var pluralFix = strings.NewReplacer("remove it ", "remove them ", "move its ", "move their ")
 
 // merged combines similar findings, such as those for one feature gate in every component on every host.
 func (l *checker) merged(all []finding.Finding) (out Findings) {

@@ -132,6 +132,15 @@ func TestRouteFitsOnOneScreen(t *testing.T) {
 	}
 }
 
+func TestContainerdRecipeIsNamed(t *testing.T) {
+	ob := oldCluster("v1.21.2")
+	theirs(model.Containerd, service.Service{Kind: service.Adopted{}}, service.State{})(ob)
+	api := answers{"nodes": `{"metadata": {"name": "w1"}, "status": {"nodeInfo": {"containerRuntimeVersion": "containerd://1.5.9"}}}`}
+	if text := api.check(t, ob, "").Text(); !strings.Contains(text, "at 1.23 or later, run `quorate roll --recipe containerd-2`") {
+		t.Error(text)
+	}
+}
+
 func TestIngresses(t *testing.T) {
 	const old = `{"metadata": {"managedFields": [{"manager": "traefik", "apiVersion": "extensions/v1beta1"}]}}`
 	for ingress, want := range map[string]string{"{}": "this cluster has Ingresses", old: "have used it: traefik"} {

@@ -2,6 +2,8 @@
 removed="(runtime_type|snapshotter) = .(io.containerd.runtime.v1.linux|io.containerd.runc.v1|aufs).|systemd_cgroup = true"
 removed="$removed|registry\.configs\..*\.tls\]"
 
+version_2() { grep -qsE '^[[:space:]]*version *= *2' "$config"; }
+
 check() {
 	[ $runtime != docker ] || die "its kubelet uses Docker; run the recipe docker-to-containerd first"
 	[ $runtime = containerd ] || nothing_to_do "it has no kubelet that uses containerd"
@@ -16,18 +18,19 @@ check() {
 	if systemctl is-active -q docker.service && older "$(running docker)" 27; then
 		die "Docker $(running docker) predates containerd 2; upgrade it, or run \`systemctl disable --now docker.socket docker\` on the host"
 	fi
+	version_2 || ! grep -qsE '^[[:space:]]*(\[plugins\.|(dis|req)[a-z]*_plugins.*"|version)' "$config" ||
+		die "$config has the format of version 1; rewrite it with version = 2 and the plugins' full names"
 	settings=$(dump "$binary" "$config") || die "containerd cannot read $config"
-	found=$(echo "$settings" | grep -oE "$removed"
+	found=$(echo "$settings" | grep -oE "$removed" || true
 		echo "$settings" | awk '/^ *\[/ { table = $1 } table ~ /(default|workload)_runtime\]/ && /runtime_type = "[^"]/ { print table }')
 	[ -z "$found" ] || die "containerd 2 has removed these settings; replace them in $config (TLS settings belong in hosts.toml):" $found
+	! echo "$settings" | grep -q '^ *config_path = ".*:' || die "containerd 2 may ignore mirrors if config_path in $config is a list"
 	echo "it runs containerd $version"
 }
 
-# pin TABLE KEY VALUE: sets a key of the CRI plugin in the draft, so that a new default does not apply.
+# pin KEY VALUE: sets a key of the CRI plugin in the draft, so that a new default does not apply.
 pin() {
-	plugin='"io.containerd.grpc.v1.cri"'
-	grep -qE '^ *version *= *2' "$draft" || plugin=cri
-	awk -v table="[plugins.$plugin$1]" -v key="$2" -v line="  $2 = \"$3\"" '
+	awk -v table='[plugins."io.containerd.grpc.v1.cri"]' -v key="$1" -v line="  $1 = \"$2\"" '
 		/^[ \t]*\[/ { name = $1; gsub("\047", "\"", name); inside = name == table; if (inside) { print; print line; found = 1; next } }
 		!(inside && $0 ~ "^[ \t]*" key " *=") { print }
 		END { if (!found) print "\n" table "\n" line }' "$draft" >"$draft.new"
@@ -36,18 +39,18 @@ pin() {
 
 # essentials prints what must survive from a dump, in a form that both versions share.
 essentials() {
+	keys='root|sandbox|config_path|endpoint|username|password|auth|identitytoken|runtime_type|default_runtime_name|BinaryName|(bin|conf)_dir'
 	tr "'" '"' | sed -E 's/^ *//; s/^sandbox_image /sandbox /; s/^bin_dirs = \[(.*)\]/bin_dir = \1/' |
-		grep -E '^(root|sandbox|endpoint|username|password|auth|identitytoken|runtime_type|default_runtime_name|BinaryName|(bin|conf)_dir) = |^SystemdCgroup = true' |
-		grep -vE '= (""|\[\])?$' | sort -u
+		grep -E "^($keys) = |^SystemdCgroup = true" | grep -vE '= (""|\[\])?$' | sort -u
 }
 
 # containerd 2 converts an older configuration whenever it starts, so the file stays valid for both versions.
 keep_configuration() {
 	new=$dir/new/containerd draft=$config.draft # beside it, because imports may be relative
 	old=$(dump "$binary" "$config")
-	(umask 077 && { cat "$config" 2>/dev/null || echo 'version = 2'; } >"$draft")
+	(umask 077 && { version_2 || echo 'version = 2'; [ ! -e "$config" ] || cat "$config"; } >"$draft")
 	pause=$(echo "$old" | setting sandbox_image)
-	[ "$(dump "$new" "$draft" | setting sandbox)" = "$pause" ] || pin '' sandbox_image "$pause"
+	[ "$(dump "$new" "$draft" | setting sandbox)" = "$pause" ] || pin sandbox_image "$pause"
 	dump "$new" "$draft" | essentials >"$dir/unfinished/new"
 	lost=$(echo "$old" | essentials | comm -23 - "$dir/unfinished/new" | cut -d ' ' -f 1)
 	if [ -n "$lost" ]; then

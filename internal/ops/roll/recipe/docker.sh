@@ -66,7 +66,7 @@ copy_pull_settings() {
 	done
 	mirrors=$(info '{{range .RegistryConfig.Mirrors}}{{.}} {{end}}')
 	[ -z "$mirrors" ] || for url in $mirrors; do host_entry "$url"; done | put $AT_REGISTRIES/docker.io/hosts.toml
-	proxy=$(tr '\0' '\n' <"/proc/$(property docker MainPID)/environ" | grep -iE '^(https?|no)_proxy=.'
+	proxy=$(tr '\0' '\n' <"/proc/$(property docker MainPID)/environ" | grep -iE '^(https?|no)_proxy=.' || true
 		grep -soE '"(https?|no)-proxy" *: *"[^"]+' /etc/docker/daemon.json | sed -E 's/"([a-z]+)-proxy.*"/\U\1_PROXY=/') || true
 	[ -z "$proxy" ] || printf '%s\n' "$proxy" | sed 's/[\\"]/\\&/g; s/%/%%/g; s/.*/Environment="&"/; 1i[Service]' |
 		put $AT_UNITS/$UNIT_CONTAINERD.service.d/docker-proxy.conf 600
@@ -74,6 +74,9 @@ copy_pull_settings() {
 
 configure() {
 	copy_pull_settings
+	# Docker has made these settings at each boot, and may be removed later.
+	echo br_netfilter | put "${AT_MODULES%/*}/docker-to-containerd.conf"
+	printf 'net.%s = 1\n' ipv4.ip_forward bridge.bridge-nf-call-iptables | put "${AT_SYSCTLS%/*}/docker-to-containerd.conf"
 	put "$config" <<-END
 		version = 2
 		root = "$root"
@@ -81,6 +84,7 @@ configure() {
 
 		[plugins."io.containerd.grpc.v1.cri"]
 		  sandbox_image = "$pause"
+		  restrict_oom_score_adj = $(systemd-detect-virt -qc && echo true || echo false)
 		  enable_selinux = $(info '{{.SecurityOptions}}' | grep -q selinux && echo true || echo false)
 		  [plugins."io.containerd.grpc.v1.cri".registry]
 		    config_path = "$AT_REGISTRIES"
@@ -107,6 +111,9 @@ copy_images() {
 remove_pods() {
 	ids=$(run_docker ps -a -q --no-trunc --filter label=io.kubernetes.docker.type)
 	[ -n "$ids" ] || return 0
+	# The API server needs etcd to finish its requests.
+	server=$(run_docker ps -q --filter label=io.kubernetes.container.name=$UNIT_API_SERVER)
+	[ -z "$server" ] || run_docker stop -t 10 $server >/dev/null # it may wait for watches that never end
 	run_docker stop -t 30 $ids >/dev/null
 	grep -rlsF "$ids" $AT_CNI_STATE/networks | xargs -r rm -f
 	run_docker rm -v $ids >/dev/null || echo "some stopped containers remain in Docker"
@@ -126,6 +133,7 @@ change() {
 	for file in $kubelet_files $AT_CRICTL; do
 		edit "$file" "/^[[:space:]]*#/b
 			s,(unix://)?/[-./_[:alnum:]]*(dockershim|cri-dockerd?)\.sock,unix://$AT_CONTAINERD_SOCKET,g
+			/^(After|Wants|Requires|BindsTo)=/s,(cri-)?dockerd?\.(service|socket),$UNIT_CONTAINERD.service,g
 			s,(--container-runtime[= ])docker,\1remote,g
 			s,--network-plugin[= ]cni,--container-runtime=remote --container-runtime-endpoint=unix://$AT_CONTAINERD_SOCKET,g
 			s,--(cni-(bin|conf|cache)-dir|docker-endpoint|image-pull-progress-deadline|network-plugin-mtu)[= ][^ \"'\\\\]+ ?,,g"

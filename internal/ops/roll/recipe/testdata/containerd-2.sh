@@ -1,0 +1,25 @@
+# shellcheck shell=sh
+new=var/lib/quorate/recipes/containerd-2/new config=etc/containerd/config.toml
+program $new/containerd '[ "$1" != --version ] || { echo containerd/v2 v2.2.3; exit; }
+sed "s/sandbox_image/sandbox/; /${LOSES:-nothing}/d" "$2"; echo "root = \"$ROOT/data\""; echo "sandbox = \"pause:3.10\""'
+program $new/containerd-shim-runc-v2
+cp usr/bin/ctr $new
+write $config 'runtime_type = "io.containerd.runc.v1"'
+checks 1; has out runc.v1
+write $config '[plugins.cri]'
+checks 1; has out 'version 1'
+write $config 'version = 2' '[plugins."io.containerd.grpc.v1.cri".registry.configs."a".auth]' 'password = "hunter2"'
+checks 1 KUBELET=1.22.4; has out 'upgrade Kubernetes first'
+checks 0
+remember
+exits 1 LOSES=password; has out password; lacks out hunter2; unchanged
+exits 1 CRI=error; has out 'was restored'; unchanged
+exits 1 QUORATE_CHECK=result
+exits 137 CUT='restart containerd'
+checks 0
+exits 0
+has $config 'sandbox_image = "pause:3.6"'
+has $config hunter2
+exits 0 QUORATE_CHECK=result
+checks 100
+goes_back
