@@ -65,6 +65,9 @@ at any time: the next apply continues from the current state.`,
 		Args: cobra.NoArgs,
 	}
 	withSession(cmd, artifactNames, func(s *session, f form) error {
+		if err := s.prepareGate(cmd, &op.Gate); err != nil {
+			return err
+		}
 		s.engine.DrainTime, s.engine.ForceDrain = drainTime, forceDrain
 		s.engine.KeepKeys(keepKeys)
 		c, err := s.operation(op).Plan(cmd.Context())
@@ -98,6 +101,7 @@ at any time: the next apply continues from the current state.`,
 	ignoreFlag(cmd, &op.IgnoreHostChecks)
 	ignoreUpgradeFlag(cmd, &op.IgnoreUpgradeChecks)
 	revertFlag(cmd, &op.AcceptRevert)
+	gateFlags(cmd, &op.Gate, "upgraded host")
 	eventFlags(cmd, "(the plan, then one event per line)")
 	return cmd
 }

@@ -81,7 +81,7 @@ func exitCode(err error) int {
 	case errors.As(err, new(engine.BlockedError)), errors.As(err, new(engine.NotApprovedError)), errors.As(err, new(engine.Held)),
 		errors.As(err, new(engine.NotForgottenError)), errors.As(err, new(etcdadmin.Refused)), errors.Is(err, errRefused),
 		errors.As(err, new(rotate.RefusedError)), errors.As(err, new(drill.RefusedError)), errors.As(err, new(backup.RefusedError)),
-		errors.As(err, new(gate.PausedError)):
+		errors.As(err, new(gate.PausedError)), errors.As(err, new(apply.UncheckedError)):
 		return exitBlocked
 	}
 	return exitFailed

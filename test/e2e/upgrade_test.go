@@ -59,10 +59,18 @@ func testRollback(t *testing.T, c *cluster) {
 	c.hasVersion(t, upgradeFrom)
 }
 
-// testUpgradeSingleNode upgrades a single control plane node with an apply that is killed and resumed.
+// testUpgradeSingleNode upgrades a single control plane node with an apply that is killed and resumed. The worker waits for the
+// operator's check.
 func testUpgradeSingleNode(t *testing.T, c *cluster) {
-	c.beginUpgrade(t, "--accept-outage")
-	c.apply(t, "--accept-outage").want(t, 0)
+	const check = `--check=echo "$QUORATE_NODE" >>checked`
+	c.beginUpgrade(t, "--accept-outage", "--check=false")
+	c.apply(t, "--accept-outage").want(t, 3).says(t, "cp1 has not passed the --check")
+	c.apply(t, "--accept-outage", "--check=false", "--check-timeout=1s").want(t, 1).says(t, "the check did not pass for cp1")
+	c.apply(t, "--accept-outage", check, "--pause-after-first").want(t, 3).says(t, "paused after cp1")
+	c.apply(t, "--accept-outage", check).want(t, 0)
+	if got := sh(t, c.dir, "cat checked"); !strings.HasPrefix(got, "cp1\nw1") {
+		t.Errorf("the check ran for %q", got)
+	}
 	c.nothingToDo(t)
 	c.hasVersion(t, upgradeTo)
 	c.servicesWork(t)

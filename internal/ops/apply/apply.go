@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/ops/gate"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
@@ -37,6 +38,7 @@ type Operation struct {
 	AcceptRevert        bool // the file may be older than the last applied one
 	AcceptOutage        bool
 	MeasureDisks        bool // the preflight checks write a temporary file on new etcd hosts
+	Gate                gate.Gate
 }
 
 // Change is a plan that has been checked.
@@ -57,6 +59,8 @@ type Change struct {
 	before   release.Since     // the minor version before which the upgrade stops, or 0
 	packaged []model.HostID    // the hosts whose packages are updated after the last step
 	watchDNS bool              // a host has a resolv.conf that may crash CoreDNS
+
+	unchecked []model.HostID // the hosts that have not passed the --check of an earlier apply
 }
 
 // Plan observes the cluster, and plans and checks the steps that make it match the cluster file.
@@ -94,6 +98,7 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 	}
 	if len(c.plan.Blocked) == 0 {
 		c.planPackages(ctx)
+		c.planGate()
 	}
 	return c, nil
 }
@@ -202,9 +207,15 @@ func (c *Change) applyTargets(ctx context.Context) error {
 		}
 		return err
 	}
-	if c.plan.Empty() { // only the pod network is left to check, and no step was approved
+	if c.plan.Empty() { // only checks are left, and no step was approved
+		for _, id := range c.unchecked {
+			if err := c.checkHost(ctx, c.Seen, id); err != nil {
+				return err
+			}
+		}
 		return nil
 	}
+	c.op.Engine.Gate = c.gate()
 	err := c.op.Engine.ApplyTargets(ctx, c.Targets, func(ob *observe.Observation, p *plan.Plan) { c.checkTarget(ctx, ob, p) })
 	if err == nil || errors.As(err, new(engine.DeferredError)) {
 		if err := c.updatePackages(ctx); err != nil {
@@ -225,15 +236,18 @@ func (c *Change) checkTarget(ctx context.Context, ob *observe.Observation, p *pl
 }
 
 // Empty reports whether there is nothing to change and nothing to verify.
-func (c *Change) Empty() bool { return c.plan.Empty() && len(c.Unverified) == 0 }
+func (c *Change) Empty() bool { return c.plan.Empty() && len(c.Unverified)+len(c.unchecked) == 0 }
 
 // Text formats the plan. It does not end with "nothing to do" while nodes are left to verify.
 func (c *Change) Text() string {
 	if !c.plan.Empty() || c.Empty() {
 		return c.plan.Text()
 	}
-	return strings.TrimSuffix(c.plan.Text(), c.plan.Summary()+"\n") + "no changes; apply will check the pod network on " +
-		model.Join(c.Unverified, ", ") + "\n"
+	what := "the pod network on " + model.Join(c.Unverified, ", ")
+	if len(c.Unverified) == 0 {
+		what = model.Join(c.unchecked, ", ")
+	}
+	return strings.TrimSuffix(c.plan.Text(), c.plan.Summary()+"\n") + "no changes; apply will check " + what + "\n"
 }
 
 // Explain adds likely causes on the hosts to err if the change failed while waiting for pods or in the pod network check, or because

@@ -35,6 +35,7 @@ type Engine struct {
 	ForceDrain bool
 	// Source is where the cluster file came from. It is stored with the file.
 	Source revision.Source
+	Gate   *Gate // may be nil
 
 	observer collect.Observer
 	eyes     observer // the observer, behind an interface for tests

@@ -65,6 +65,7 @@ func (w *work) run(ctx context.Context) error {
 		if !holds && !w.risky() {
 			next, _ = plan.Next(ob.Have, ob.Goal.Want, w.rules, w.steps()) // end reports the steps that stay refused
 		}
+		next, gated := w.throughGate(ob, next)
 		switch idle := len(next.Steps) == 0 && len(w.active) == 0; {
 		case holds, idle && sees == atRest && w.awaitsStart(ob):
 			sees = allNow
@@ -72,6 +73,8 @@ func (w *work) run(ctx context.Context) error {
 		case idle && sees == atRest && !w.rejected.steps.IsEmpty():
 			sees = allNow
 			ob, err = w.retryRejected(ctx, ob)
+		case idle && sees == atRest && gated && !ob.Have.QuorumLost():
+			ob, err = w.passGate(ctx, ob)
 		case idle && sees == atRest:
 			return w.end(ob)
 		case idle:
@@ -175,6 +178,9 @@ func (w *work) begin(ctx context.Context, ob *observe.Observation, st plan.Stage
 	}
 	st, err := w.agreed.approved(ob.Have, st)
 	if err != nil {
+		return err
+	}
+	if err := w.Gate.enter(ctx, ob, st); err != nil {
 		return err
 	}
 	ob = ob.Clone() // takeIn may edit the same observation again while the steps run

@@ -41,6 +41,7 @@ type Facts struct {
 	StreamModule     string            // where nginx's stream module is, or will be installed
 	Marker           string            // the cluster's name in its marker file
 	PodsUnverified   bool              // an apply has changed the node, and has not verified its pods since
+	CheckPending     bool              // an apply has begun to upgrade the host, and its --check has not passed since
 	MemberName       string            // the host name in its units
 	Foreign          []string          // unmanaged components
 	Runtimes         map[string]string // the unit or socket of each container runtime, by unit name; quorate's is "quorate"
@@ -144,6 +145,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	f.StreamModule, f.ReadOnlyUsr = line("stream"), line("readonly") == "yes"
 	f.ResolvConf, f.Marker, f.MemberName = line("resolv"), line("marker"), memberName(frames["named"])
 	f.Bootstrapped, f.Data, f.PodsUnverified = line("bootstrapped") == "yes", line("data") == "yes", line("pods-unverified") == "yes"
+	f.CheckPending = line("check-pending") == "yes"
 	f.ReadKubelet([]byte(frames["kubelet"]), time.Now())
 	f.Foreign, f.Addresses, f.Lacks = Lines(frames["foreign"]), cut(address, frames["address"]), Lines(frames["needs"])
 	f.Runtimes, f.Uses = service.Pairs(frames["runtimes"], " "), first(cut(endpoint, frames["uses"]))

@@ -25,6 +25,7 @@ frame "selinux"; [ ! -e /sys/fs/selinux/enforce ] || echo yes
 frame "readonly"; [ -w /usr ] || echo yes
 frame "room"; stat -f -c '%a %S' $AT_STORE ${AT_STORE%/*/*} 2>/dev/null
 frame "marker"; show $AT_MARKER
+frame "check-pending"; [ ! -e $AT_CONFIG/check-pending ] || echo yes
 frame "pods-unverified"; [ ! -e $AT_CONFIG/pods-unverified ] || echo yes
 frame "foreign"
 for f in $AT_FOREIGN; do [ -e "$f" ] && echo "$f"; done
