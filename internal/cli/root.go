@@ -113,7 +113,7 @@ If something is down or lost, run: quorate help recovery`,
 	root.SetVersionTemplate("quorate {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)
 	section(root, "Set up", adoptCommand(), initCommand(), validateCommand(), artifactsCommand(), kubeconfigCommand())
-	section(root, "Change", planCommand(), applyCommand(), rotateCommand(), tokenCommand(), forgetCommand(), leaveCommand())
+	section(root, "Change", planCommand(), applyCommand(), rollCommand(), rotateCommand(), tokenCommand(), forgetCommand(), leaveCommand())
 	section(root, "Diagnose and test", statusCommand(), doctorCommand(), journalCommand(), supportCommand(), drillCommand(),
 		acceptanceCommand())
 	section(root, "Back up and recover", backupCommand(), etcdCommand(), undoCommand(), historyCommand(), keepCommand())

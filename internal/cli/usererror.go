@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/ops/backup"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
 	"quorate.dev/quorate/internal/ops/gate"
+	"quorate.dev/quorate/internal/ops/roll"
 	"quorate.dev/quorate/internal/reconcile/engine"
 )
 
@@ -47,6 +48,9 @@ func explain(cmd *cobra.Command, err error) userError {
 	e := userError{what: strings.TrimSpace(err.Error())}
 	again := command(cmd, strings.Join(append([]string{strings.TrimPrefix(cmd.CommandPath(), "quorate ")}, cmd.Flags().Args()...), " "))
 	again += repeatedFlags(cmd)
+	if cmd.Name() == "roll" {
+		again = rollAgain(cmd, errors.Is(err, roll.ErrScript))
+	}
 	blocked, isBlocked := errors.AsType[engine.BlockedError](err)
 	var lost engine.QuorumLostError
 	var deferred engine.DeferredError
@@ -57,6 +61,8 @@ func explain(cmd *cobra.Command, err error) userError {
 		e.next = strings.Replace(again, repeatedFlags(cmd), repeatedFlags(cmd, "pause-after-first"), 1) + " to continue"
 	case errors.Is(err, errStopped), errors.As(err, new(apply.StoppedError)) && len(blocked.Plan.Blocked) == 0:
 		e.next = again + " to continue"
+	case errors.As(err, new(roll.StoppedError)):
+		e.next = "fix the cause, then run " + again + "; or end the roll with " + command(cmd, "roll --abandon")
 	case errors.As(err, new(engine.FailedError)), errors.As(err, new(failedStepError)), errors.As(err, new(apply.PodNetworkError)),
 		errors.As(err, new(gate.CheckError)):
 		e.next = "fix the cause, then run " + again + "; completed steps are skipped"

@@ -100,6 +100,7 @@ var checks = []struct {
 	{"host-port", (*Seen).hostPorts, ""},
 	{"hairpin", (*Seen).hairpins, ""},
 	{"kubeconfig", (*Seen).oldKubeconfig, ""},
+	{"roll", risks("roll"), ""},
 	{"timer", risks("timer"), "node-files clock disk"},
 	{"backup", risks("backup"), "node-files disk timer"},
 	{"history", risks("history"), "node-files disk"},

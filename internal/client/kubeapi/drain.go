@@ -122,6 +122,14 @@ func (c *Client) Uncordon(ctx context.Context, node string) error {
 	return c.MergePatch(ctx, NodePath(node), change)
 }
 
+// SetUnschedulable cordons or uncordons a node as a person would, so that Uncordon leaves it alone.
+func (c *Client) SetUnschedulable(ctx context.Context, node string, is bool) error {
+	return c.MergePatch(ctx, NodePath(node), map[string]any{
+		"metadata": map[string]any{"annotations": map[string]any{leavingKey: nil, givenUpKey: nil}},
+		"spec":     map[string]any{"unschedulable": is},
+	})
+}
+
 // GiveUpDrain records that quorate no longer waits for the pods on a leaving node.
 func (c *Client) GiveUpDrain(ctx context.Context, node string) error {
 	return c.MergePatch(ctx, NodePath(node), map[string]any{"metadata": map[string]any{"annotations": map[string]any{givenUpKey: "true"}}})

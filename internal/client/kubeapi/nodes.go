@@ -32,6 +32,7 @@ type NodeStatus struct {
 	GivenUp       bool      // its drain was abandoned
 
 	Settings  string // its annotation; see NodeSettings
+	BootID    string // as its kubelet last reported
 	CRISocket string // according to kubeadm's annotation
 }
 
@@ -57,6 +58,7 @@ func StatusOf(n corev1.Node) NodeStatus {
 		Version: n.Status.NodeInfo.KubeletVersion, Labels: n.Labels, Taints: n.Spec.Taints, Settings: n.Annotations[settingsKey]}
 	s.Leaving, s.GivenUp = n.Annotations[leavingKey] != "", n.Annotations[givenUpKey] != ""
 	s.CRISocket, s.Kernel = n.Annotations[criSocketKey], n.Status.NodeInfo.KernelVersion
+	s.BootID = n.Status.NodeInfo.BootID
 	if s.Leaving {
 		s.LeavingSince = leavingSince(n)
 	}

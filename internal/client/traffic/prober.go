@@ -51,6 +51,19 @@ type Report struct {
 	Classes map[Class]int `json:"failuresByClass,omitempty"`
 }
 
+// Add includes the report of a later probe.
+func (r *Report) Add(o Report) {
+	r.Requests, r.Failures, r.Writes, r.WatchBreaks = r.Requests+o.Requests, r.Failures+o.Failures, r.Writes+o.Writes,
+		r.WatchBreaks+o.WatchBreaks
+	r.LongestGap, r.Lost, r.Errors = max(r.LongestGap, o.LongestGap), append(r.Lost, o.Lost...), append(r.Errors, o.Errors...)
+	for class, n := range o.Classes {
+		if r.Classes == nil {
+			r.Classes = map[Class]int{}
+		}
+		r.Classes[class] += n
+	}
+}
+
 // String is the report in one line.
 func (r Report) String() string {
 	s := fmt.Sprintf("probe: %d requests, %d failed, longest gap %s, %d writes acknowledged, %d lost, watch broke %d times",

@@ -63,6 +63,8 @@ type Own struct {
 	FenceUnit    string // the unit that loads it at boot
 	Unfenced     string // exists if fencing was attempted and the host does not support it
 	Recovery     string // records an etcd recovery in which this host is the survivor
+	Roll         string // the record of the latest roll, on control plane nodes
+	Rolls        string // the scripts of rolls, with their output
 	Move         string // records the previous address of a host until its move is finished
 	Redirect     string // nftables script that redirects etcd's peer traffic during a move
 	Brought      string // lists the binaries copied from other hosts of a cluster with hand-written units

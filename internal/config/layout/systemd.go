@@ -95,6 +95,7 @@ func Quorate() Own {
 	return Own{
 		Config: config, Marker: config + "/cluster", Runtime: config + "/runtime", Superseded: config + "/etcd-superseded",
 		Bootstrapped: config + "/etcd-bootstrapped", Fence: config + "/etcd-fence.nft", Unfenced: config + "/etcd-unfenced",
+		Roll: config + "/roll.json", Rolls: state + "/roll",
 		Recovery: config + "/etcd-recovery.json", Stopped: config + "/stopped", Move: config + "/move", Redirect: run + "/redirect.nft",
 		FenceUnit: UnitDir + "/quorate-etcd-fence.service",
 		Brought:   config + "/programs", ID: config + "/cluster-id",

@@ -117,6 +117,7 @@ func (o Operation) Check(ctx context.Context, ob *observe.Observation, p plan.Pl
 func (c *Change) checkNodes(ctx context.Context) {
 	o, p := c.op, &c.plan
 	p.Blocked = append(p.Blocked, c.faults.Refusals(*p, o.IgnoreHostChecks)...)
+	p.Blocked = append(p.Blocked, stillRolling(c.Seen, *p)...)
 	p.Notes = append(p.Notes, c.faults.Unchecked()...)
 	if len(p.Blocked) == 0 && len(p.Stages) > 0 {
 		upgrade.PlannedDrains(ctx, c.Seen, p, o.sources(c.Seen), o.Engine.ForceDrain)

@@ -33,6 +33,8 @@ type Engine struct {
 	// DrainTime is the timeout for draining a host; with ForceDrain, the run continues despite remaining pods.
 	DrainTime  time.Duration
 	ForceDrain bool
+	// Reboots means that hosts reboot under the lock. If a host's maintenance timer then gets its lock first, the run is not stopped.
+	Reboots bool
 	// Source is where the cluster file came from. It is stored with the file.
 	Source revision.Source
 	Gate   *Gate // may be nil

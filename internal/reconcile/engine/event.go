@@ -84,3 +84,6 @@ func (e *Engine) tell(ev Event) {
 		e.Events(ev)
 	}
 }
+
+// Tell emits an event for work outside Apply.
+func (e *Engine) Tell(ev Event) { e.tell(ev) }

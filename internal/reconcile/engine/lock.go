@@ -106,7 +106,7 @@ func (e *Engine) lock(ctx context.Context, doing, dir string, beat time.Duration
 			first = ofControlPlanes
 		}
 		wg.Go(func() {
-			l := &lock{host: h, run: e.run, dir: dir, info: string(info), beat: beat}
+			l := &lock{host: h, run: e.run, dir: dir, info: string(info), beat: beat, reboots: e.Reboots}
 			l.keep(locked, first, cancel)
 		})
 	}
@@ -153,6 +153,7 @@ type lock struct {
 	host           host.Host
 	run, dir, info string
 	beat           time.Duration
+	reboots        bool
 }
 
 // keep holds the lock until ctx ends, and reacquires it if the connection breaks. It sends the result of the first attempt on first, and
@@ -173,7 +174,8 @@ func (l *lock) keep(ctx context.Context, first chan<- error, lost context.Cancel
 			time.Sleep(l.beat / 20) // a run that was just killed releases it shortly
 			continue
 		}
-		if taken && held.By.Run != l.run {
+		timerFirst := l.reboots && reported && held.By.Run == "timer"
+		if taken && held.By.Run != l.run && !timerFirst {
 			if reported {
 				lost(LockLostError{held})
 			}

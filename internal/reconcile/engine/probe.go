@@ -52,14 +52,14 @@ var ErrNeverQueried = errors.New("nothing was probed")
 
 // Probe queries the cluster continuously, as a client on one of its hosts would: through that host's
 // node-local load balancer. It prefers workers, because a control plane node's API server may be restarted.
-// If the API is not reachable yet, it starts once Apply observes that it is.
-func (e *Engine) Probe(ctx context.Context, ob *observe.Observation) (*Probing, error) {
+// If the API is not reachable yet, it starts once Apply observes that it is. It does not start on the hosts in avoid.
+func (e *Engine) Probe(ctx context.Context, ob *observe.Observation, avoid ...model.HostID) (*Probing, error) {
 	p := &Probing{reads: traffic.Series{Name: "reads", Every: probeEvery}, writes: traffic.Series{Name: "writes", Every: probeEvery}}
 	p.start = func(ctx context.Context, ob *observe.Observation, at model.HostID) (*traffic.Prober, error) {
 		p.begun = time.Now()
 		return e.startProbe(ctx, ob, at, traffic.Recorder(&p.reads, &p.writes))
 	}
-	if at, ok := probeHost(ob); ok {
+	if at, ok := probeHost(ob, avoid...); ok {
 		var err error
 		p.requests, err = p.start(ctx, ob, at)
 		return p, err
@@ -171,7 +171,7 @@ func knownAs(ob *observe.Observation) string {
 }
 
 // probeHost returns a host from which the API is reachable through the endpoint, preferably a worker.
-func probeHost(ob *observe.Observation) (at model.HostID, ok bool) {
+func probeHost(ob *observe.Observation, avoid ...model.HostID) (at model.HostID, ok bool) {
 	if ob.Shared == nil {
 		return "", false
 	}
@@ -188,7 +188,7 @@ func probeHost(ob *observe.Observation) (at model.HostID, ok bool) {
 		if ob.Goal.Base.Local() { // each node's clients take the route that its kubelet takes
 			routes = ob.Have.Reaches(id, h.Via.Or(model.Route{})) || routes
 		}
-		if !h.Up() || !routes {
+		if !h.Up() || !routes || slices.Contains(avoid, id) {
 			continue
 		}
 		if !ok || worker {

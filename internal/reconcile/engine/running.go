@@ -218,3 +218,6 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) remote.Env {
 
 // Env returns the environment for work that belongs to no step and no host.
 func (e *Engine) Env(ob *observe.Observation) remote.Env { return e.env(ob, "") }
+
+// EnvOn returns the environment for work on a host that belongs to no step.
+func (e *Engine) EnvOn(ob *observe.Observation, id model.HostID) remote.Env { return e.env(ob, id) }

@@ -30,9 +30,9 @@ type Risk struct {
 	Urgent  bool // it makes the cluster unhealthy, even if nothing is down yet
 }
 
-// Risks returns what status and doctor report about expiry dates, the maintenance timer and backups.
+// Risks returns what status and doctor report about expiry dates, the maintenance timer, backups and rolls.
 func (o *Observation) Risks(now time.Time) []Risk {
-	return slices.Concat(o.expiring(now), o.timerRisks(now), o.backupRisks(now), o.uploadRisks(now), o.historyRisks(now))
+	return slices.Concat(o.expiring(now), o.timerRisks(now), o.backupRisks(now), o.uploadRisks(now), o.historyRisks(now), o.rollRisks())
 }
 
 // expiring returns one risk per CA, whichever hosts have it, and one for the certificates of a host that were issued together.

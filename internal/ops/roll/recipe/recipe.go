@@ -24,6 +24,7 @@ type Recipe struct {
 	Name, Summary string
 	Script        string // without the variables that For adds
 	GoBack        string // how to undo it on one host
+	Migrates      bool   // it changes what the goal of a host depends on
 
 	binaries   []string // what it needs from the artifact store
 	newRuntime bool     // it changes the kubelet's CRI socket
@@ -45,11 +46,14 @@ var (
 var all = []Recipe{
 	{Name: "os-updates", Summary: "install the distribution's updates, except those of Kubernetes and etcd", Script: updates,
 		GoBack: "install the previous versions, which " + dir("os-updates") + "/before lists on the host, or boot the previous kernel"},
-	{Name: "containerd-2", Summary: "replace containerd 1.x with 2.x, and keep its configuration", Script: containerd,
+	{Name: "containerd-2", Migrates: true,
+		Summary: "replace containerd 1.x with 2.x, and keep its configuration", Script: containerd,
 		GoBack: goBack("containerd-2"), binaries: []string{"containerd", "containerd-shim-runc-v2", "ctr"}},
-	{Name: "docker-to-containerd", Summary: "migrate the kubelet from Docker to containerd, with its images and mirrors", Script: docker,
+	{Name: "docker-to-containerd", Migrates: true,
+		Summary: "migrate the kubelet from Docker to containerd, with its images and mirrors", Script: docker,
 		GoBack: goBack("docker-to-containerd") + "; with kubeadm, also restore the Node's cri-socket annotation", newRuntime: true},
-	{Name: "cgroup-v2", Summary: "boot with cgroup v2", Script: cgroup, GoBack: goBack("cgroup-v2")},
+	{Name: "cgroup-v2", Migrates: true,
+		Summary: "boot with cgroup v2", Script: cgroup, GoBack: goBack("cgroup-v2")},
 }
 
 // dir is where a recipe keeps its files on a host.

@@ -42,6 +42,8 @@ type Facts struct {
 	Marker           string            // the cluster's name in its marker file
 	PodsUnverified   bool              // an apply has changed the node, and has not verified its pods since
 	CheckPending     bool              // an apply has begun to upgrade the host, and its --check has not passed since
+	Roll             string            // its copy of the record of the latest roll
+	Rolling          bool              // a roll is running its script or rebooting it
 	MemberName       string            // the host name in its units
 	Foreign          []string          // unmanaged components
 	Runtimes         map[string]string // the unit or socket of each container runtime, by unit name; quorate's is "quorate"
@@ -146,6 +148,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	f.ResolvConf, f.Marker, f.MemberName = line("resolv"), line("marker"), memberName(frames["named"])
 	f.Bootstrapped, f.Data, f.PodsUnverified = line("bootstrapped") == "yes", line("data") == "yes", line("pods-unverified") == "yes"
 	f.CheckPending = line("check-pending") == "yes"
+	f.Roll, f.Rolling = line("roll"), line("rolling") == "active"
 	f.ReadKubelet([]byte(frames["kubelet"]), time.Now())
 	f.Foreign, f.Addresses, f.Lacks = Lines(frames["foreign"]), cut(address, frames["address"]), Lines(frames["needs"])
 	f.Runtimes, f.Uses = service.Pairs(frames["runtimes"], " "), first(cut(endpoint, frames["uses"]))

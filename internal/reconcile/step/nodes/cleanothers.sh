@@ -10,7 +10,7 @@ back_up_others() {
 			"$AT_CONFIG/check-pending") ;;
 			"$AT_BALANCER_CONFIG" | "${AT_FRONT_DOOR_CONFIG%/*}" | "${AT_HAPROXY_CONFIG%/*}" | "${AT_KEEPALIVED_CONFIG%/*}") ;;
 			"$AT_KEEP_CREDENTIALS" | "$AT_BACKUP_CREDENTIALS" | "$AT_BACKUP_CLUSTER_FILE" | "$AT_ROUTES" | "$AT_TUNNELS" | "$AT_MASQUERADE") ;;
-			"$AT_BIN" | "$AT_CNI_BIN" | "$AT_VERSIONS" | "$AT_TOOLS" | "$AT_KEEP_PROGRAM") ;;
+			"$AT_BIN" | "$AT_CNI_BIN" | "$AT_VERSIONS" | "$AT_TOOLS" | "$AT_KEEP_PROGRAM" | "$AT_ROLL_RECORD") ;;
 			*) back_up "$f" ;;
 			esac
 		done
