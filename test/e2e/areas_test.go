@@ -25,6 +25,7 @@ var (
 	artifacts   = area{"internal/artifact/"}
 	cniPlugins  = area{"internal/render/addon/plugin", "internal/artifact/plugin", "internal/reconcile/step/nodes/clean"}
 	sshClient   = area{"internal/node/host/"}
+	rolling     = area{"internal/ops/roll/", "internal/ops/gate/"}
 	recipes     = area{"internal/ops/roll/recipe/"}
 	labs        = area{"internal/lab/"}
 	accepting   = area{"internal/ops/acceptance/", "internal/cli/acceptance"}

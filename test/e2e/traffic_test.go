@@ -54,7 +54,12 @@ func (c *cluster) via(t *testing.T, from, address, serverName string) traffic.Co
 // startClients starts traffic that, unlike apply --probe, can span several runs of quorate.
 func (c *cluster) startClients(t *testing.T) *clients {
 	t.Helper()
-	cfg, cl := c.via(t, c.workers()[0], c.door(), "api."+c.Name+".lab"), &clients{}
+	return c.startClientsOn(t, c.workers()[0])
+}
+
+func (c *cluster) startClientsOn(t *testing.T, from string) *clients {
+	t.Helper()
+	cfg, cl := c.via(t, from, c.door(), "api."+c.Name+".lab"), &clients{}
 	if !c.timed {
 		// A fixed rate overloads the API servers of a slow machine, until they fail their health checks and lose their connections.
 		cfg.MaxInFlight = 2

@@ -73,9 +73,6 @@ func (e *Engine) progress(r *running) func(done, total int64) {
 	}
 }
 
-// Say emits a note.
-func (e *Engine) Say(text string) { e.tell(Event{Kind: Note, Text: text}) }
-
 func (e *Engine) tell(ev Event) {
 	ev.At, ev.Run = time.Now().UTC(), e.run
 	if e.Events != nil {
