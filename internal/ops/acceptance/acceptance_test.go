@@ -95,8 +95,9 @@ func TestSources(t *testing.T) {
 }
 
 func TestHandWrittenPodNetworkIsRefused(t *testing.T) {
-	for i, w := range []adopt.Workload{{Kind: "DaemonSet", Network: true}, {Kind: "DaemonSet"}, {Kind: "Deployment", Network: true}} {
-		if err := requirePlugin(adopt.API{Workloads: []adopt.Workload{w}}); (err == nil) != (i == 0) {
+	for i, w := range []adopt.Workload{{Kind: "DaemonSet", Network: true}, {Kind: "DaemonSet", Images: []string{"weave-kube:2.8.1"}},
+		{Kind: "DaemonSet"}, {Kind: "Deployment", Network: true}} {
+		if err := requirePlugin(adopt.API{Workloads: []adopt.Workload{w}}); (err == nil) != (i < 2) {
 			t.Errorf("%+v: %v", w, err)
 		}
 	}

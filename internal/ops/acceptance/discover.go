@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/config/spec"
@@ -53,8 +54,13 @@ func requirePlugin(api adopt.API) error {
 	switch {
 	case api.Stored != "":
 		return errors.New("no API server could be queried; the test needs a working cluster")
-	case !slices.ContainsFunc(api.Workloads, func(w adopt.Workload) bool { return w.Kind == "DaemonSet" && w.Network }):
+	case !slices.ContainsFunc(api.Workloads, isPlugin):
 		return errors.New("no DaemonSet mounts the CNI configuration directory; the test needs a network plugin that sets up new nodes")
 	}
 	return nil
+}
+
+// isPlugin recognizes Weave Net by its image, because it mounts all of /etc.
+func isPlugin(w adopt.Workload) bool {
+	return w.Kind == "DaemonSet" && (w.Network || strings.Contains(strings.Join(w.Images, " "), "weave-kube"))
 }
