@@ -44,7 +44,7 @@ func (o Operation) Plan(ctx context.Context) (*Roll, error) {
 	if p.Risk() != plan.Safe && r.Reboot != Always {
 		p.Notes = append(p.Notes, "the risks assume that each host goes down")
 	}
-	r.Change = o.CheckDrains(ctx, r.seen, p)
+	r.Change = o.CheckDrains(ctx, r.uncordoned(), p)
 	return r, ctx.Err()
 }
 
@@ -132,6 +132,19 @@ func recovered(h *model.Host, want model.Host) {
 	if h.Roles.Has(model.ControlPlane) && !h.Ready.Is(true) {
 		h.Ready, h.EtcdVia, h.Components[model.APIServer].Running = model.Is(true), want.EtcdVia, model.Is(service.AsFound)
 	}
+}
+
+// uncordoned returns the observation with the nodes in progress back in service, as they are before any later stage drains a node.
+func (r *Roll) uncordoned() *observe.Observation {
+	ob := *r.seen
+	ob.API.Nodes = maps.Clone(ob.API.Nodes)
+	for id, before := range r.record.Current {
+		if n, exists := ob.API.Nodes[id]; exists {
+			n.Cordoned = before.Cordoned
+			ob.API.Nodes[id] = n
+		}
+	}
+	return &ob
 }
 
 // batches orders the remaining hosts: those that others depend on one at a time, etcd's leader last among them, and then the workers.

@@ -81,3 +81,12 @@ func TestReadyIsNotEnough(t *testing.T) {
 	ob.Have.Edit("a", func(h *model.Host) { h.Etcd.Healthy = model.Is(false) })
 	testenv.Contains(t, fmt.Sprint(serves(ob, "a", before, "1")), "a healthy etcd member")
 }
+
+func TestNodeInProgressCanTakePodsLater(t *testing.T) {
+	r := &Roll{seen: &observe.Observation{}}
+	r.seen.API.Nodes = map[model.HostID]kubeapi.NodeStatus{"x": {Cordoned: true}, "y": {Cordoned: true}}
+	r.record.Current = map[model.HostID]observe.BeforeRoll{"x": {}, "y": {Cordoned: true}}
+	if got := r.uncordoned().API.Nodes; got["x"].Cordoned || !got["y"].Cordoned || !r.seen.API.Nodes["x"].Cordoned {
+		t.Errorf("got %+v, want a copy in which only y is cordoned", got)
+	}
+}
