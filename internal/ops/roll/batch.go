@@ -141,7 +141,7 @@ func (r *Roll) awaitSafe(ctx context.Context, st plan.Stage, begun bool) error {
 			t, c := r.turn(id), r.seen.Have
 			err := t.othersServe(c)
 			if !begun {
-				err = cmp.Or(t.Need(c), r.seen.API.Err)
+				err = cmp.Or(t.Need(c), r.seen.API.Err, lostWorker(r.Change.Plan().Have, c))
 			}
 			if now := plan.Alone(c, t); err == nil && now.Risk == plan.Outage &&
 				(st.Risk != plan.Outage || len(lists.Without(now.Reasons, st.Reasons)) > 0) {
@@ -153,6 +153,16 @@ func (r *Roll) awaitSafe(ctx context.Context, st plan.Stage, begun bool) error {
 		}
 		return nil
 	})
+}
+
+// lostWorker returns an error if a worker that the plan counted on to take pods is no longer Ready.
+func lostWorker(planned, now model.Cluster) error {
+	for _, id := range planned.IDs() {
+		if h := planned.Hosts[id]; h.Roles.Has(model.Worker) && h.Node.Ready.Is(true) && now.Hosts[id].Node.Ready.Is(false) {
+			return fmt.Errorf("%s is no longer Ready; run `quorate doctor`", id)
+		}
+	}
+	return nil
 }
 
 // cordon sets whether a node is unschedulable. It prefers the API servers of other hosts, because this one may be down.

@@ -90,3 +90,10 @@ func TestNodeInProgressCanTakePodsLater(t *testing.T) {
 		t.Errorf("got %+v, want a copy in which only y is cordoned", got)
 	}
 }
+
+func TestWorkerThatFailsLaterStopsTheRoll(t *testing.T) {
+	planned, now := steptest.Made("a", "x y"), steptest.Made("a", "x y")
+	now.Edit("x", func(h *model.Host) { h.Node.Ready = model.Is(false) })
+	testenv.Contains(t, fmt.Sprint(lostWorker(planned, now)), "x is no longer Ready")
+	testenv.Check(t, lostWorker(now, now))
+}
