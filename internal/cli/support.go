@@ -42,6 +42,7 @@ like a secret is redacted; names and addresses are kept. Nothing is changed or s
 			return err
 		}
 		defer s.close()
+		ob.HideRollCommand()
 		p := plan.Make(ob.Have, ob.Goal.Want, step.Rules())
 		b, packed, err := support.Pack(cmd.Context(), ob, s.hosts, map[string]string{"version.txt": version.Current().String() + "\n",
 			"plan.txt": p.Text(), "status.txt": status.Of(ob, &p, "", time.Now()).Text(), "doctor.txt": s.diagnose(cmd, ob).Text(),

@@ -32,6 +32,8 @@ type Observation struct {
 	Pending    map[model.HostID]bool // the hosts whose response is overdue; they get no further queries
 
 	remains *pki.Shared // see ForQueries
+
+	hidesRollCommand bool
 }
 
 // Assemble builds Have from the facts. It also completes Goal.Want, since adopted components are desired as they are.

@@ -44,7 +44,7 @@ func (r Roll) InProgress() []model.HostID { return slices.Sorted(maps.Keys(r.Cur
 // Advice tells how to continue or end the roll.
 func (r Roll) Advice() string {
 	resume := "run `" + r.Command + "`"
-	if strings.ContainsAny(r.Command, "`\n") {
+	if r.Command == "" || strings.ContainsAny(r.Command, "`\n") {
 		resume = "repeat the command that began it"
 	}
 	return "unless it is still running, " + resume + "; or end it with `quorate roll --abandon`"
@@ -59,8 +59,14 @@ func (o *Observation) Roll() (newest Roll) {
 			newest = r
 		}
 	}
+	if o.hidesRollCommand {
+		newest.Command = ""
+	}
 	return newest
 }
+
+// HideRollCommand keeps a roll's command line, which may contain secrets, out of all reports on this observation.
+func (o *Observation) HideRollCommand() { o.hidesRollCommand = true }
 
 // rollRisks reports an unfinished roll, and the nodes that an abandoned one has left cordoned.
 func (o *Observation) rollRisks() (risks []Risk) {

@@ -27,3 +27,15 @@ func TestNewestRecordOfARollCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestHideRollCommand(t *testing.T) {
+	o := &Observation{Have: model.New("t"), Facts: map[model.HostID]inspect.Facts{
+		"cp1": {Roll: `{"serial":1,"remaining":["w1"],"command":"quorate roll -- s3cret"}`}}}
+	o.Have.Put("cp1", model.Host{Roles: model.ControlPlane})
+	for _, shown := range []bool{true, false} {
+		if fix := o.rollRisks()[0].Fix; strings.Contains(fix, "s3cret") != shown {
+			t.Errorf("got %q, want the command shown: %t", fix, shown)
+		}
+		o.HideRollCommand()
+	}
+}
