@@ -30,7 +30,7 @@ func (o *Observation) noteKubeletSettings(c *model.Cluster, g *goal.Goal) {
 	}
 	for _, id := range nodes {
 		is, due := o.Facts[id].KubeletSettings, edited
-		if c.Hosts[id].Up() {
+		if h := c.Hosts[id]; h.Up() && h.Runs(model.Kubelet) { // only its process shows its flags and which files it reads
 			due = kubeletconfig.For(g.File, string(id), g.KubeletFields).Differences(is.Files, is.Flags)
 		}
 		if len(due) > 0 || is.Unverified {
@@ -64,6 +64,9 @@ func (o *Observation) editedKubeletFields(g *goal.Goal, nodes []model.HostID) []
 	if len(o.API.Stored.File) > 0 && yaml.Unmarshal(o.API.Stored.File, &stored) == nil {
 		return kubeletconfig.For(g.File, "", fields).FieldsNotIn(stored.Spec.KubeletConfiguration)
 	}
+	if g.Recovery != nil || lacksAdoptedNode(g, nodes) { // any field may have come from a node that is gone
+		return nil
+	}
 	for _, text := range o.API.KubeletConfigs {
 		fields = fieldsLacking(g, fields, []edit.File{{Text: text}}, nil)
 	}
@@ -72,6 +75,13 @@ func (o *Observation) editedKubeletFields(g *goal.Goal, nodes []model.HostID) []
 		fields = fieldsLacking(g, fields, is.Files, is.Flags)
 	}
 	return fields
+}
+
+// lacksAdoptedNode reports whether an adopted host was removed from the file, or is a node that no longer has its adopted kubelet.
+func lacksAdoptedNode(g *goal.Goal, nodes []model.HostID) bool {
+	return len(g.File.FoundAndGone()) > 0 || slices.ContainsFunc(lists.Without(g.IDs(), nodes), func(id model.HostID) bool {
+		return g.File.IsFound(string(id)) && g.Want.Hosts[id].Roles.Node()
+	})
 }
 
 // fieldsLacking returns those of some fields of spec.kubeletConfiguration that a kubelet with these files and flags does not have.

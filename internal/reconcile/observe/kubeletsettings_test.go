@@ -6,6 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
@@ -19,6 +20,8 @@ func TestOnlyEditedKubeletFieldsAreCompared(t *testing.T) {
 		"adopted from a node":        {"", same, other, "", false, false},
 		"adopted from the ConfigMap": {"", other, same, "", false, false},
 		"edited after adopt":         {"", other, other, "", true, true},
+		"from a removed node":        {"", other, other, "", false, false},
+		"stopped":                    {same, "", same, "maxPods", false, false},
 		"resumed":                    {"", same, other, "maxPods", false, true},
 		"stored":                     {same, other, other, "", false, false},
 		"edited later":               {other, other, same, "", true, false},
@@ -31,6 +34,12 @@ func TestOnlyEditedKubeletFieldsAreCompared(t *testing.T) {
 		}
 		is := inspect.KubeletSettings{Files: []edit.File{{Text: c.node}}, Edited: strings.Fields(c.recorded)}
 		o.Facts["cp1"] = inspect.Facts{KubeletSettings: is}
+		if name == "from a removed node" {
+			o.Goal.File.Spec.Adopted.Hosts = []string{"cp1", "w1"}
+		}
+		if name != "stopped" {
+			o.Have.Edit("cp1", func(h *model.Host) { h.Components[model.Kubelet].Running = model.Is(service.AsFound) })
+		}
 		o.noteKubeletSettings(&o.Have, o.Goal)
 		node := o.Have.Hosts["cp1"].KubeletSettings.Due.Has("maxPods")
 		configMap := model.Same(o.Have.Addons[goal.KubeletAddon], model.Valid(model.Older))
