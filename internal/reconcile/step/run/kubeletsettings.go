@@ -79,7 +79,7 @@ func SettingsFirst(rule plan.Rule) plan.Rule {
 			return steps
 		}
 		first := have.Hosts[next.ID]
-		proceeds := first.Up() && first.LeftOut == ""
+		proceeds := first.Up() && first.LeftOut == "" && (first.Runs(model.Kubelet) || first.KubeletSettings.Unverified)
 		for i, s := range steps {
 			r, is := s.(Step)
 			if !is || !slices.Contains(r.Set, model.Kubelet) {
