@@ -3,8 +3,8 @@ protected() {
 	printf '%s\n' kubelet kubeadm kubectl 'kubernetes*' 'kube-*' cri-tools etcd 'etcd-*'
 	# An update could bring containerd 2 to a kubelet that cannot use it, or overwrite the binaries of the recipe containerd-2.
 	if { [ $runtime = containerd ] && older "$kubernetes" $CRI_V1; } || [ -e "${dir%/*}/containerd-2/go-back" ]; then echo 'containerd*'; fi
-	# dockershim asks for an API version that current releases of Docker reject.
-	[ -z "${dockershim:-}" ] || printf '%s\n' 'docker*' 'moby-*'
+	# dockershim and older releases of cri-dockerd ask for an API version that a current Docker rejects. An old Docker needs containerd 1.
+	[ $runtime != docker ] || printf '%s\n' 'docker*' 'moby-*' 'containerd*'
 }
 only_protected() { grep -E "^($(protected | sed 's/\*/[^ ]*/' | paste -s -d '|')) " || true; }
 

@@ -29,3 +29,5 @@ exits 0 KUBELET=1.21.2
 has pins containerd.io
 rm run/reboot-required
 exits 1 ALSO=s/1.25.3/1.26.0/; has out 'told to keep'
+write proc/1/cmdline kubelet --container-runtime-endpoint=unix:///var/run/cri-dockerd.sock
+checks 0; has pins containerd.io
