@@ -59,7 +59,12 @@ run_ctr() { "${binary%/*}/ctr" -a $AT_CONTAINERD_SOCKET -n k8s.io "$@"; }
 serves_cri() { run_ctr plugins ls | grep -qE 'grpc\.v1 +cri .* ok *$'; }
 restart_containerd() {
 	systemctl daemon-reload
-	systemctl restart $UNIT_CONTAINERD.service && serves_cri && return
+	if systemctl restart $UNIT_CONTAINERD.service; then
+		for delay in 0 1 2 4 8; do # without Type=notify, systemd does not wait for the socket
+			sleep $delay
+			! serves_cri || return 0
+		done
+	fi
 	journalctl -u $UNIT_CONTAINERD.service -n 200 --no-pager | grep -iE 'fail|invalid' | tail -n 10
 	return 1
 }

@@ -30,6 +30,7 @@ check() {
 
 # pin KEY VALUE: sets a key of the CRI plugin in the draft, so that a new default does not apply.
 pin() {
+	install -m 600 /dev/null "$draft.new" # it may hold credentials
 	awk -v table='[plugins."io.containerd.grpc.v1.cri"]' -v key="$1" -v line="  $1 = \"$2\"" '
 		/^[ \t]*\[/ { name = $1; gsub("\047", "\"", name); inside = name == table; if (inside) { print; print line; found = 1; next } }
 		!(inside && $0 ~ "^[ \t]*" key " *=") { print }

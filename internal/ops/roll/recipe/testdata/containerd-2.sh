@@ -13,7 +13,9 @@ checks 1 KUBELET=1.22.4; has out 'upgrade Kubernetes first'
 checks 0
 remember
 exits 1 LOSES=password; has out password; lacks out hunter2; unchanged
-exits 1 CRI=error; has out 'was restored'; unchanged
+exits 137 CUT=sync
+[ "$(stat -c %a $config.draft)" = 600 ] || fail "other users can read the password"
+exits 1 CRI=error; has out 'was restored'; has log 'sleep 8'; unchanged
 exits 1 QUORATE_CHECK=result
 exits 137 CUT='restart containerd'
 checks 0

@@ -34,6 +34,7 @@ unchanged() { state | diff original - || fail "the files differ from the origina
 goes_back() { env PATH="$ROOT/bin" sh "var/lib/quorate/recipes/$name/go-back"; unchanged; }
 
 program bin/sync
+program bin/sleep
 program bin/journalctl
 program bin/uname 'echo "${KERNEL:-6.1.0-9}"'
 program bin/systemd-detect-virt 'exit 1'
