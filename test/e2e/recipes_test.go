@@ -30,6 +30,9 @@ func (c *cluster) followsUpgradeAdvice(t *testing.T, name string) {
 // testRollDocker takes a kubeadm cluster from dockershim to containerd.
 func testRollDocker(t *testing.T, c *cluster) {
 	c.oldKubeadm(t, "v1.23.6")
+	for _, h := range []string{"cp1", "w1"} { // at boot, networkd may remove the route that no_metadata in docker.sh adds
+		c.on(t, h, `printf '[Route]\nDestination=169.254.169.254/32\nType=unreachable\n' >>/etc/systemd/network/10-lab.network`)
+	}
 	c.adoptInto(t)
 	c.on(t, "w1", `docker tag "$(docker images -q '*/pause' | head -n 1)" built.invalid/here:1
 sed -i '1a "registry-mirrors": ["https://mirror.invalid"], "insecure-registries": ["plain.invalid:5000"],' /etc/docker/daemon.json
@@ -80,6 +83,7 @@ func testRollContainerd(t *testing.T, c *cluster) {
 	c.on(t, "w1", debianSettings, pauseImage())
 	c.pipe(t, "w1", ownPullSettings, `cat >>/etc/containerd/config.toml; systemctl reset-failed; systemctl restart containerd`)
 	c.adopted(t, "", "cp1", "w1")
+	c.on(t, "w1", persistRoutes)
 	c.followsUpgradeAdvice(t, "containerd-2")
 	testenv.Contains(t, c.on(t, "w1", `crictl version; crictl info; containerd config dump`), "2.2.", `"second"`, "puller")
 	c.on(t, "w1", `crictl pull "mirrored.invalid/${1#*/}"`, pauseImage())
