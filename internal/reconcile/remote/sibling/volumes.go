@@ -112,6 +112,11 @@ func resolves(ctx context.Context, e remote.Env) error {
 func FilesToJoin(ctx context.Context, e remote.Env, h *goal.Host) ([]host.File, error) {
 	r := e.Goal.Recovery
 	if r == nil || !slices.Contains(r.NewHosts, string(e.ID())) {
+		// A node that has joined has them. Listing them needs the API, which may be down until this node's settings are applied.
+		have := e.Have.At(e.ID())
+		if have.Components[model.APIServer].Disk.Or("") != "" || have.Move.Begun && len(e.Have.Serving()) == 0 {
+			return nil, nil
+		}
 		return VolumeFiles(ctx, e, h)
 	}
 	config := r.Kubeadm

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/config/topology"
@@ -117,5 +118,24 @@ func TestAnotherHostsManifestsAreNotCopied(t *testing.T) {
 	got := portablePaths(layout.Kubeadm(), paths)
 	if want := "/etc/kube /etc/kubernetes/audit"; strings.Join(got, " ") != want {
 		t.Errorf("got %v, want %s", got, want)
+	}
+}
+
+// After an address change, the API stays down until the control plane nodes have their new settings.
+func TestJoinedNodeNeedsNoAPI(t *testing.T) {
+	for _, c := range []struct {
+		name, manifest string
+		moving, needs  bool
+	}{{name: "new", needs: true}, {name: "joined", manifest: "digest"}, {name: "stopped for a move", moving: true}} {
+		have := model.Host{Move: model.Move{Begun: c.moving}}
+		have.Components[model.APIServer].Disk = model.Is(c.manifest)
+		down := errors.New("no API server responds")
+		e := remote.Env{Host: hosttest.New("cp2"), Have: model.Cluster{Hosts: map[model.HostID]model.Host{"cp2": have}},
+			Goal: &goal.Goal{File: &spec.Cluster{}, Layout: layout.Layout{Origins: model.AllOf(model.FoundPods)}},
+			API:  func(context.Context) (*kubeapi.Client, error) { return nil, down }}
+		_, err := FilesToJoin(t.Context(), e, &goal.Host{Node: topology.Node{ControlPlane: true}})
+		if (err != nil) != c.needs || c.needs && !errors.Is(err, down) {
+			t.Errorf("%s: %v", c.name, err)
+		}
 	}
 }
