@@ -67,3 +67,10 @@ func ReadRedirect(listing string) (rules []string) {
 	}
 	return rules
 }
+
+// RedirectSource returns the source address in a listing of the table, or nothing if it has no rules.
+func RedirectSource(listing string) string {
+	_, rest, _ := strings.Cut(listing, " snat to ")
+	address, _, _ := strings.Cut(rest, "\n")
+	return strings.Trim(address, "[] ")
+}

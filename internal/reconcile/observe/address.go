@@ -82,6 +82,9 @@ func (o *Observation) move(g *goal.Goal, id model.HostID, f inspect.Facts) model
 // moving records a host's own move, and what it has to do with those of others.
 func (o *Observation) moving(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) {
 	h.Redirect, h.StaleAddresses, h.SearchFailed = f.Move.Redirect, o.Searches[id].Open(), o.Searches[id].Failed
+	if from := f.Move.RedirectSource; from != "" && !f.Has(from) { // the host has moved since, so replies would not reach it
+		h.Redirect.Rules = model.Set[string]{}
+	}
 	if m := o.move(g, id, f); m.Active() && (!o.recovering(g) || o.movesAfterRestore(g, id)) {
 		m.NetworkRestarted, m.Finished = m.Begun && f.Move.Restarted, m.Begun && f.Move.Finished
 		m.NoNodeIP = !m.Gone && len(f.Move.Flags["node-ip"]) == 0

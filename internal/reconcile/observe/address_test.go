@@ -260,3 +260,18 @@ func TestSecondManifestBlocks(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+// A host may move while another's move is unfinished. Its redirect then has a source address that it has lost, and must be added again.
+func TestRedirectFromALostAddress(t *testing.T) {
+	const listing = "\t\tct original ip daddr 10.0.0.1 tcp dport 2380 snat to 10.0.0.2\n\t}\n"
+	for address, works := range map[string]bool{"10.0.0.2": true, "10.0.0.42": false} {
+		f := inspect.Facts{Addresses: []string{address}}
+		f.Move.Redirect = model.Redirect{Added: true, Rules: model.SetOf("10.0.0.1=10.0.0.41")}
+		f.Move.RedirectSource = etcd.RedirectSource(listing)
+		var h model.Host
+		new(Observation).moving(&h, &goal.Goal{}, "cp2", f)
+		if !h.Redirect.Added || h.Redirect.Rules.IsEmpty() == works {
+			t.Errorf("at %s: %+v", address, h.Redirect)
+		}
+	}
+}

@@ -23,6 +23,8 @@ type Move struct {
 	Restarted bool                // that record says that kube-proxy and the network plugin have restarted
 	Finished  bool                // it says that the move was finished while the host still had its previous addresses
 	Redirect  model.Redirect
+	// RedirectSource is the address that the host had when the redirect was added.
+	RedirectSource string
 }
 
 // peerFlag is also read from an adopted etcd unit, which may have it in an environment file.
@@ -53,6 +55,7 @@ func readMove(frames map[string]string, etcdUnit edit.Flags) Move {
 	}
 	m.Restarted, m.Finished = slices.Contains(Lines(frames["move"]), "restarted"), slices.Contains(Lines(frames["move"]), "finished")
 	m.Redirect = model.Redirect{Added: frames["redirect"] != "", Rules: model.SetOf(etcd.ReadRedirect(frames["redirect"])...)}
+	m.RedirectSource = etcd.RedirectSource(frames["redirect"])
 	return m
 }
 
