@@ -95,7 +95,7 @@ Exit codes: 0 all passed, 1 a budget was exceeded or a drill failed, 3 refused.`
 		}
 		chosen, err := r.Choose(cmd.Context(), which)
 		if errors.As(err, new(drill.RefusedError)) {
-			chosen.Skip(chosen.Drills)
+			chosen.NotStarted(chosen.Drills)
 			chosen.Drills = nil
 			return errors.Join(err, writeIfNamed(to.junit, chosen.JUnit))
 		}
@@ -140,7 +140,7 @@ func (s *session) drills(cmd *cobra.Command, f form, r *drill.Runner, chosen dri
 			report.NotRun = append(report.NotRun, drill.NotRun{Name: chosen.Drills[i].Name, Why: err.Error(), Failed: true})
 		}
 		if err != nil {
-			report.Skip(chosen.Drills[i+1:])
+			report.NotStarted(chosen.Drills[i+1:])
 		}
 	}
 	_, left := r.Cleanup(context.WithoutCancel(ctx))

@@ -14,7 +14,7 @@ const (
 	shows    = "`quorate status` shows the nodes and what losing one would do; for kubectl: `quorate kubeconfig --merge`"
 	kubectl  = "use kubectl for that; `quorate kubeconfig --merge` gives it access to the cluster"
 	lets     = "`quorate kubeconfig --merge` gives kubectl access to the cluster"
-	reboots  = "use `quorate roll --reboot always`; `quorate status` shows beforehand what losing each host would do"
+	reboots  = "use `quorate roll --reboot WHEN`; `quorate status` shows beforehand what losing each host would do"
 	repairs  = "`quorate plan` shows what differs from the file, `quorate apply` repairs it"
 	takes    = "`quorate adopt` writes the cluster file for an existing cluster"
 	checks   = "`quorate validate` checks the file, `quorate doctor hosts` checks the machines"

@@ -329,6 +329,6 @@ func TestJUnitHasRefusedDrills(t *testing.T) {
 	setup := newSetup(t, "")
 	setup.Flaws = []string{"etcd is down"}
 	report, _ := new(Runner).choose(setup, Choice{Names: []string{"cut@leader"}})
-	report.Skip([]Drill{{Name: "kill-etcd"}})
+	report.NotStarted([]Drill{{Name: "kill-etcd"}})
 	testenv.Contains(t, string(testenv.Must(report.JUnit())), `tests="2" failures="1" skipped="1"`, "cut@leader", "etcd is down", "<skipped")
 }

@@ -29,8 +29,8 @@ type NotRun struct {
 	Failed    bool // it made the command fail
 }
 
-// Skip records drills that were not started because of another one.
-func (r *Report) Skip(drills []Drill) {
+// NotStarted records drills that were not started because of another one.
+func (r *Report) NotStarted(drills []Drill) {
 	for _, d := range drills {
 		r.NotRun = append(r.NotRun, NotRun{Name: d.Name, Why: "another drill was refused or did not finish"})
 	}

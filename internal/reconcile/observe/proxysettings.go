@@ -93,7 +93,7 @@ func (o *Observation) proxyNotes() (out []string) {
 
 func (o *Observation) nftablesNotes() []string {
 	out := []string{"in nftables mode, NodePorts respond only on a node's primary address unless nodePortAddresses is set in " +
-		"spec.kubeProxyConfiguration, and not on 127.0.0.1; a host firewall must allow them itself",
+		"spec.kubeProxyConfiguration, and not on localhost; a host firewall must allow them itself",
 		"in nftables mode, kube-proxy deletes all IPVS virtual servers on its node whenever it starts, including those of other programs"}
 	if o.API.Proxy.From == "ipvs" {
 		out = append(out, "open connections to Services break when a node leaves IPVS mode, and ipvs.scheduler no longer applies",

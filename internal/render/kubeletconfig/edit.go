@@ -39,7 +39,7 @@ func (s Settings) Edit(files []edit.File, flags edit.Flags) ([]edit.File, map[st
 	files, set := slices.Clone(files), maps.Clone(s.Flags)
 	for _, name := range s.FieldsNotIn(config) {
 		if len(files) == 0 {
-			return nil, nil, errors.New("the kubelet has no configuration file: give it one with --config")
+			return nil, nil, errors.New("the kubelet has no configuration file: set its --config flag")
 		}
 		if name == "staticPodPath" {
 			return nil, nil, errors.New("another staticPodPath would stop the static pods: remove it from spec.kubeletConfiguration")
