@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
@@ -22,7 +23,7 @@ import (
 
 // PlannedDrains checks the drains of a plan against the pods in the cluster. A stage that evicts pods which no other node
 // can run is an outage, and so is one that removes the only node that can use a volume. The removal of a node whose pods cannot be
-// evicted is blocked, unless drains are forced; for an upgrade, Run has checked that.
+// evicted is blocked, unless drains are forced; for an upgrade, Run has checked that, and a roll gets warnings.
 func PlannedDrains(ctx context.Context, ob *observe.Observation, p *plan.Plan, from Sources, force bool) {
 	serving := ob.Have.Serving()
 	if len(serving) == 0 || !slices.ContainsFunc(p.Stages, func(st plan.Stage) bool { return len(drainsOf(st)) > 0 }) {
@@ -37,7 +38,7 @@ func PlannedDrains(ctx context.Context, ob *observe.Observation, p *plan.Plan, f
 		l.warnIfFailed("volumes", err)
 		return all
 	})
-	var removed []corev1.Pod
+	var removed, rolled []corev1.Pod
 	var removal plan.About
 	for i := range p.Stages {
 		st := &p.Stages[i]
@@ -45,6 +46,9 @@ func PlannedDrains(ctx context.Context, ob *observe.Observation, p *plan.Plan, f
 			evicted := lists.Where(pods, func(p corev1.Pod) bool { return p.Spec.NodeName == string(drain.Host) })
 			if why := stranded(ob, st.After, evicted); why != "" {
 				outage(st, "once %s is drained, %s", drain.Host, why)
+			}
+			if ob.API.Nodes[drain.Host].Ready && slices.ContainsFunc(st.Steps, func(s plan.Step) bool { return s.About().Kind == "roll" }) {
+				rolled = append(rolled, evicted...)
 			}
 			if p.Last().Hosts[drain.Host].Roles != 0 {
 				continue
@@ -58,12 +62,14 @@ func PlannedDrains(ctx context.Context, ob *observe.Observation, p *plan.Plan, f
 			}
 		}
 	}
-	if err == nil && len(removed) > 0 {
-		err = l.evictions(ctx, serving[0], removed)
+	if all := slices.Concat(removed, rolled); err == nil && len(all) > 0 {
+		err = l.evictions(ctx, serving[0], all)
 	}
 	l.warnIfFailed(DrainCheck, err)
 	for _, f := range l.Findings {
-		if f.Blocks(nil) && !force {
+		if len(rolled) > 0 {
+			p.Notes = append(p.Notes, strings.ReplaceAll(f.Summary(), "apply with", "roll with"))
+		} else if f.Blocks(nil) && !force {
 			p.Blocked = append(p.Blocked, plan.Refused{Step: removal, Err: errors.New(f.Summary())})
 		} else {
 			p.Notes = append(p.Notes, f.Summary())

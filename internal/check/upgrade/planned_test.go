@@ -60,3 +60,25 @@ func TestPlannedDrains(t *testing.T) {
 		}
 	}
 }
+
+type stepOnW1 struct {
+	plan.Step
+	kind string
+}
+
+func (s stepOnW1) About() plan.About { return plan.About{Kind: s.kind, Host: "w1"} }
+
+func TestRollWarnsOfBlockedDrains(t *testing.T) {
+	for _, api := range []answers{{"pods": naked}, {"pods": web, "refused": "denied by policy"}} {
+		for kind, warns := range map[string]bool{"roll": true, "run": false} {
+			ob := whole()
+			ob.Have = steptest.Made("cp1", "w1 w2")
+			ob.API.Nodes = map[model.HostID]kubeapi.NodeStatus{"cp1": {}, "w1": {Ready: true}, "w2": {}}
+			p := plan.Plan{Stages: []plan.Stage{{After: ob.Have, Steps: []plan.Step{stepOnW1{kind: "drain"}, stepOnW1{kind: kind}}}}}
+			PlannedDrains(t.Context(), ob, &p, Sources{Get: api.get, DryRunEviction: api.evict}, false)
+			if len(p.Blocked) > 0 || strings.Contains(strings.Join(p.Notes, " "), "roll with --force-drain") != warns {
+				t.Errorf("%s: notes %q, blocked %v", kind, p.Notes, p.Blocked)
+			}
+		}
+	}
+}

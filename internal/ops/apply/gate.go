@@ -61,7 +61,7 @@ func (c *Change) checkHost(ctx context.Context, ob *observe.Observation, id mode
 		return nil
 	}
 	note := func(text string) {
-		c.op.Engine.Tell(engine.Event{Kind: engine.Note, Text: fmt.Sprintf("%s: %s", id, text)})
+		c.op.Engine.Say("%s: %s", id, text)
 	}
 	note("running the check")
 	if err := c.op.Gate.Check(ctx, ob, c.op.Hosts, id, func(last string) { note("waiting for the check to pass: " + last) }); err != nil {

@@ -11,7 +11,6 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/packages"
-	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -64,10 +63,8 @@ func (c *Change) planPackages(ctx context.Context) {
 
 // updatePackages takes one host at a time, because a package's scripts may restart the kubelet. It fails only if it is interrupted.
 func (c *Change) updatePackages(ctx context.Context) error {
+	note := c.op.Engine.Say
 	for _, id := range c.packaged {
-		note := func(format string, args ...any) {
-			c.op.Engine.Events(engine.Event{Kind: engine.Note, Text: fmt.Sprintf(format, args...)})
-		}
 		note("%s: updating packages", id)
 		version, _ := c.kubeletAfter(id)
 		s, err := packages.Update(ctx, c.op.Hosts[id], c.Seen.Goal.LayoutOn(id), version)

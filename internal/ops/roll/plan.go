@@ -35,6 +35,8 @@ func (o Operation) Plan(ctx context.Context) (*Roll, error) {
 	p := plan.Plan{Have: r.seen.Have}
 	if r.seen.Roll().Unfinished() {
 		p.Notes = append(p.Notes, "this resumes an unfinished roll; already done: "+cmp.Or(plan.Hosts(r.record.Done), "no host"))
+	} else if err := mayBegin(r.seen, r.record.Remaining); err != nil {
+		return nil, fmt.Errorf("%w: %w", apply.ErrRefused, err)
 	}
 	r.askHosts(ctx, &p)
 	r.schedule(&p, r.seen.Goal.Want)
@@ -46,6 +48,26 @@ func (o Operation) Plan(ctx context.Context) (*Roll, error) {
 	}
 	r.Change = o.CheckDrains(ctx, r.uncordoned(), p)
 	return r, ctx.Err()
+}
+
+// mayBegin returns the reason why a new roll must wait. An upgrade that has stopped at a blocker is none, because recipes clear blockers.
+func mayBegin(ob *observe.Observation, chosen []model.HostID) error {
+	_, _, recovering := ob.Have.Recovering(model.Cluster{})
+	if _, restoring := ob.Have.Restoring(); recovering || restoring {
+		return errors.New("a recovery or restore of etcd is unfinished; first repeat the command that began it")
+	}
+	for _, id := range ob.Have.IDs() {
+		switch h, n := ob.Have.Hosts[id], ob.API.Nodes[id]; {
+		case h.Move.Active() && (!h.Move.Finished || h.Move.Gone):
+			return fmt.Errorf("the address change of %s is unfinished; first run `quorate apply`", id)
+		case n.Leaving && n.Unschedulable && !n.Cordoned:
+			return fmt.Errorf("an unfinished apply has left %s cordoned; first run `quorate apply`; or run `kubectl uncordon %s`", id, id)
+		case !slices.Contains(chosen, id):
+		case h.Roles.Node() && h.Node.Registered.Is(false), h.Roles.Has(model.EtcdHost) && h.Etcd.Member.Is(model.NoMember):
+			return fmt.Errorf("%s has not joined the cluster; first run `quorate apply`; or name only the other hosts", id)
+		}
+	}
+	return nil
 }
 
 // recordFor returns the record to continue with. Hosts that have left the file are dropped from it.

@@ -46,9 +46,7 @@ func (r *Roll) observeUntil(ctx context.Context, timeout time.Duration, waiting 
 	})
 }
 
-func (r *Roll) say(format string, args ...any) {
-	r.Engine.Tell(engine.Event{Kind: engine.Note, Text: fmt.Sprintf(format, args...)})
-}
+func (r *Roll) say(format string, args ...any) { r.Engine.Say(format, args...) }
 
 // report calls do, and emits the events of a step for each host.
 func (r *Roll) report(kind, title string, ids []model.HostID, do func(waiting func(error)) error) error {

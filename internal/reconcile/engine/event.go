@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"time"
 
 	"quorate.dev/quorate/internal/client/traffic"
@@ -80,6 +81,11 @@ func (e *Engine) tell(ev Event) {
 		defer e.mu.Unlock()
 		e.Events(ev)
 	}
+}
+
+// Say emits a note.
+func (e *Engine) Say(format string, args ...any) {
+	e.tell(Event{Kind: Note, Text: fmt.Sprintf(format, args...)})
 }
 
 // Tell emits an event for work outside Apply.

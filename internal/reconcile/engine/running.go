@@ -209,9 +209,7 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) remote.Env {
 			}
 			return e.observer.Etcd(ctx, h, ob.ForQueries())
 		},
-		Say: func(format string, args ...any) {
-			e.tell(Event{Kind: Note, Text: fmt.Sprintf(format, args...)})
-		},
+		Say:  e.Say,
 		Keep: func(path, at string) { e.tell(kept(id, path, at)) },
 	}
 }
