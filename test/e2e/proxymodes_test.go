@@ -42,6 +42,9 @@ update-alternatives --set ip6tables /usr/sbin/ip6tables-legacy`)
 	c.heal(t, "cp3")
 	c.byHand(t, "-n", "kube-system", "delete", "pod", podclient.Manifest("", "").Name)
 	c.settles(t)
+	// kubeadm started both CoreDNS pods on cp1, so cutting it off would be an outage.
+	c.byHand(t, "-n", "kube-system", "scale", "deployment/coredns", "--replicas=3")
+	c.byHand(t, "-n", "kube-system", "rollout", "status", "deployment/coredns", "--timeout=120s")
 	testDrill(t, c)
 
 	c.byHand(t, "delete", "deployment", "web") // no other node would run it
