@@ -26,7 +26,8 @@ publish_kubernetes() {
 			tag "$manifest" "$name" "$gcr/${name#*/}"
 			case $name in
 			*/pause:*) tag "$manifest" {"$k8s","$hub/kubesphere"}/pause:{3.9,3.10,"${name##*:}"} ;;
-			*/coredns:*) tag "$manifest" "$k8s/coredns/coredns:v1.12.0" "$hub/coredns/coredns:1.9.3" "$gcr"/coredns{:1.6.5,/coredns:v1.8.0} ;;
+			*/coredns:*) tag "$manifest" "$k8s/coredns/coredns:v1.12.0" "$hub/coredns/coredns:1.9.3" "$gcr"/coredns{:1.6.5,/coredns:v1.8.{0,6}} ;;
+			*/etcd:3.5.*) tag "$manifest" "$gcr/etcd:3.5.1-0" ;;
 			*/kube-*) tag "$manifest" "$hub/kubesphere/${name##*/}" ;;
 			esac
 		done < <(jq -r '.manifests[] | "\(.digest[7:]) \(.annotations["io.containerd.image.name"])"' "$cache/$sum.json")
