@@ -27,7 +27,7 @@ func (r *Roll) batch(ctx context.Context, st plan.Stage) error {
 	}
 	for _, id := range lists.Where(ids, r.isNode) {
 		if r.record.Current[id].Cordoned {
-			r.say("%s was cordoned before the roll, and stays cordoned", id)
+			r.Engine.Say("%s was cordoned before the roll, and stays cordoned", id)
 		} else if err := r.report("uncordon", "uncordon", one(id), func(func(error)) error { return r.cordon(ctx, id, false) }); err != nil {
 			return err
 		}
@@ -37,7 +37,7 @@ func (r *Roll) batch(ctx context.Context, st plan.Stage) error {
 	}
 	for _, id := range ids { // after the uncordon, because storage may rebuild its replicas only on a schedulable node
 		if err := r.report("check", "check", one(id), func(func(error)) error {
-			return r.Gate.Check(ctx, r.seen, r.Hosts, id, func(why string) { r.say("%s: waiting for the check: %s", id, why) })
+			return r.Gate.Check(ctx, r.seen, r.Hosts, id, func(why string) { r.Engine.Say("%s: waiting for the check: %s", id, why) })
 		}); err != nil {
 			return err
 		}
@@ -72,7 +72,7 @@ func (r *Roll) change(ctx context.Context, st plan.Stage, id model.HostID) error
 			return err
 		})
 	} else if r.hasScript() {
-		r.say("%s: the script has already run, and is not run again", id)
+		r.Engine.Say("%s: the script has already run, and is not run again", id)
 		if err = r.result(ctx, id, is); err != nil {
 			err = fmt.Errorf("%s: %w", id, err)
 		}

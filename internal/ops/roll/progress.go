@@ -46,8 +46,6 @@ func (r *Roll) observeUntil(ctx context.Context, timeout time.Duration, waiting 
 	})
 }
 
-func (r *Roll) say(format string, args ...any) { r.Engine.Say(format, args...) }
-
 // report calls do, and emits the events of a step for each host.
 func (r *Roll) report(kind, title string, ids []model.HostID, do func(waiting func(error)) error) error {
 	begun, told := time.Now(), time.Now()
@@ -84,7 +82,7 @@ func (r *Roll) probed(ctx context.Context, ids []model.HostID, do func() error) 
 		return fmt.Errorf("--probe: %w", err)
 	}
 	if p.Waits() {
-		r.say("warning: not probing during %s, because no other host has a route to probe through", plan.Hosts(ids))
+		r.Engine.Say("warning: not probing during %s, because no other host has a route to probe through", plan.Hosts(ids))
 		return do()
 	}
 	failed := do()

@@ -73,7 +73,7 @@ func (r *Roll) reboot(ctx context.Context, id model.HostID, boot string, waiting
 	if r.gated(id) && len(pods) > 0 { // an API server listens some seconds before it is ready
 		unlessListening := at.Script(`! ss -ltn "sport = :$PORT_API_SERVER" | grep -q LISTEN || exit 0` + "\n")
 		if err := remote.RunGated(ctx, e, unlessListening+component.GatePod(at)); err != nil {
-			r.say("%s: requests may reach its API server before it is ready: %v", id, err)
+			r.Engine.Say("%s: requests may reach its API server before it is ready: %v", id, err)
 		}
 	}
 	return nil

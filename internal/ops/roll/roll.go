@@ -135,7 +135,7 @@ func (r *Roll) refresh(ctx context.Context) error {
 // begin records the state of a stage's hosts, unless an earlier run has.
 func (r *Roll) begin(ctx context.Context, st plan.Stage) error {
 	if len(r.record.Current) > 0 {
-		r.say("resuming on %s", plan.Hosts(hostsOf(st)))
+		r.Engine.Say("resuming on %s", plan.Hosts(hostsOf(st)))
 		return r.store(ctx)
 	}
 	if err := r.awaitSafe(ctx, st, false); err != nil {
@@ -167,7 +167,7 @@ func (r *Roll) stopped(ctx context.Context, ids []model.HostID, cause error) err
 			text = fmt.Sprintf("could not confirm that %s: %v", text, err)
 		}
 		if ctx.Err() != nil { // an interruption replaces the error
-			r.say("%s", text)
+			r.Engine.Say("%s", text)
 		}
 		cause = fmt.Errorf("%w\n%s", cause, text)
 	}
@@ -210,7 +210,7 @@ func (o Operation) Abandon(ctx context.Context) error {
 		return err
 	}
 	if r.record = r.seen.Roll(); !r.record.Unfinished() {
-		r.say("no roll is unfinished")
+		r.Engine.Say("no roll is unfinished")
 		return nil
 	}
 	left := r.record.Remaining
@@ -218,13 +218,13 @@ func (o Operation) Abandon(ctx context.Context) error {
 	if err := r.store(ctx); err != nil {
 		return err
 	}
-	r.say("abandoned the roll; not done: %s", plan.Hosts(left))
+	r.Engine.Say("abandoned the roll; not done: %s", plan.Hosts(left))
 	for _, id := range r.record.InProgress() {
 		if r.seen.API.Nodes[id].Unschedulable && !r.record.Current[id].Cordoned {
-			r.say("%s stays cordoned; once it is repaired, run `kubectl uncordon %[1]s`", id)
+			r.Engine.Say("%s stays cordoned; once it is repaired, run `kubectl uncordon %[1]s`", id)
 		}
 		if r.seen.Facts[id].Rolling {
-			r.say("%s: its script or reboot is still running", id)
+			r.Engine.Say("%s: its script or reboot is still running", id)
 		}
 	}
 	return nil

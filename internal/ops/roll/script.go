@@ -111,7 +111,7 @@ func (r *Roll) runScript(ctx context.Context, id model.HostID, attempt int, wait
 		text = r.Recipe.For(r.seen.Goal, id)
 	}
 	if attempt > 1 {
-		r.say("%s: running the script again (attempt %d)", id, attempt)
+		r.Engine.Say("%s: running the script again (attempt %d)", id, attempt)
 	}
 	defer remote.DrainVoter(ctx, r.env(id), id)()
 	limited, cancel := context.WithTimeout(ctx, scriptTime)
@@ -138,9 +138,9 @@ func (r *Roll) result(ctx context.Context, id model.HostID, is state) error {
 		saved, err = r.Save(fmt.Sprintf("%s/%s.%d.log", path.Base(r.dir()), id, is.attempts), []byte(output+"\n"))
 	}
 	if err != nil {
-		r.say("warning: %s: could not copy the script's output, %s: %v", id, file, err)
+		r.Engine.Say("warning: %s: could not copy the script's output, %s: %v", id, file, err)
 	} else {
-		r.say("%s: the script's output is in %s", id, saved)
+		r.Engine.Say("%s: the script's output is in %s", id, saved)
 	}
 	lines := strings.Split(output, "\n")
 	last := strings.TrimRight("\n  "+strings.Join(lines[max(0, len(lines)-10):], "\n  "), "\n ")

@@ -48,7 +48,7 @@ func (r *Roll) verify(ctx context.Context, ids []model.HostID, waiting func(erro
 	if err := r.unchanged(ctx, ids, waiting); err != nil {
 		return err
 	}
-	err = r.VerifyPods(ctx, lists.Where(ids, r.isNode), func(text string) { r.say("%s", text) })
+	err = r.VerifyPods(ctx, lists.Where(ids, r.isNode), func(text string) { r.Engine.Say("%s", text) })
 	if failed, is := errors.AsType[apply.PodNetworkError](err); is {
 		return fmt.Errorf("the pod network check failed:\n%sTo accept these nodes as they are, add --ignore-host-checks %s",
 			finding.Text(failed.Problems), podnetwork.Check)
@@ -113,7 +113,7 @@ func (r *Roll) unchanged(ctx context.Context, ids []model.HostID, waiting func(e
 		return nil
 	})
 	for _, text := range notes {
-		r.say("%s", text)
+		r.Engine.Say("%s", text)
 	}
 	return err
 }
