@@ -97,8 +97,8 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 		c.plan.Notes = append(c.plan.Notes, "the pod network is not verified yet on "+model.Join(c.Unverified, ", "))
 	}
 	if len(c.plan.Blocked) == 0 {
-		c.planPackages(ctx)
 		c.planGate()
+		c.planPackages(ctx)
 	}
 	return c, nil
 }
@@ -208,13 +208,13 @@ func (c *Change) applyTargets(ctx context.Context) error {
 		}
 		return err
 	}
-	if c.plan.Empty() { // only checks are left, and no step was approved
+	if c.plan.Empty() { // only checks and the packages after them are left, and no step was approved
 		for _, id := range c.unchecked {
 			if err := c.checkHost(ctx, c.Seen, id); err != nil {
 				return err
 			}
 		}
-		return nil
+		return c.updatePackages(ctx)
 	}
 	c.op.Engine.Gate = c.gate()
 	err := c.op.Engine.ApplyTargets(ctx, c.Targets, func(ob *observe.Observation, p *plan.Plan) { c.checkTarget(ctx, ob, p) })
@@ -248,7 +248,11 @@ func (c *Change) Text() string {
 	if len(c.Unverified) == 0 {
 		what = model.Join(c.unchecked, ", ")
 	}
-	return strings.TrimSuffix(c.plan.Text(), c.plan.Summary()+"\n") + "no changes; apply will check " + what + "\n"
+	summary := "no changes; apply will check " + what
+	if len(c.packaged) > 0 {
+		summary = "apply will check " + what + ", and update the packages on " + model.Join(c.packaged, ", ")
+	}
+	return strings.TrimSuffix(c.plan.Text(), c.plan.Summary()+"\n") + summary + "\n"
 }
 
 // Explain adds likely causes on the hosts to err if the change failed while waiting for pods or in the pod network check, or because

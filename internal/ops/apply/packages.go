@@ -30,7 +30,7 @@ func (c *Change) planPackages(ctx context.Context) {
 	ids := lists.Where(c.Seen.LoggedIn(), func(id model.HostID) bool {
 		version, changes := c.kubeletAfter(id)
 		return c.op.Hosts[id] != nil && c.Seen.Goal.Host(id).Services[model.Kubelet].IsAdopted() && version != "" &&
-			(changes || slices.Contains(c.Unverified, id))
+			(changes || slices.Contains(c.Unverified, id) || slices.Contains(c.unchecked, id))
 	})
 	states, errs := make([]packages.State, len(ids)), make([]error, len(ids))
 	host.Each(ids, func(i int, id model.HostID) {
@@ -47,17 +47,21 @@ func (c *Change) planPackages(ctx context.Context) {
 		case errs[i] != nil:
 			c.plan.Notes = append(c.plan.Notes, fmt.Sprintf("the packages of %s could not be checked: %s", id, host.Reason(errs[i], string(id))))
 		case len(names) == 0:
-		case len(c.plan.Stages) == 0: // nobody is asked to approve such a plan
+		case len(c.plan.Stages)+len(c.unchecked) == 0: // nobody is asked to approve such a plan, and it finishes no approved one
 			c.plan.Notes = append(c.plan.Notes, fmt.Sprintf("%s: %s; %s", id, s.Problem(), s.Fix))
 		default:
 			what := strings.Join(names, ", ") + " to " + s.Version
 			c.packaged, updates[what] = append(c.packaged, id), append(updates[what], id)
 		}
 	}
+	after := "the last stage"
+	if len(c.plan.Stages) == 0 {
+		after = "the check has passed"
+	}
 	for _, what := range slices.Sorted(maps.Keys(updates)) {
-		c.plan.Notes = append(c.plan.Notes, fmt.Sprintf("after the last stage, apply updates the packages %s on %s, switches their "+
+		c.plan.Notes = append(c.plan.Notes, fmt.Sprintf("after %s, apply updates the packages %s on %s, switches their "+
 			"repository to that minor version, and keeps their holds; where it cannot, it prints the commands",
-			what, model.Join(updates[what], ", ")))
+			after, what, model.Join(updates[what], ", ")))
 	}
 }
 
