@@ -17,6 +17,8 @@ type Comparison struct {
 	Evidence string   // why the file seems to be an older copy; "" if nothing shows that
 }
 
+const proxyMode = "spec.network.proxyMode"
+
 type comparer struct {
 	stored, file settings
 	from         Source
@@ -34,6 +36,12 @@ func (s Stored) Compare(file []byte, from Source) Comparison {
 	}
 	if c.revisions[len(c.revisions)-1].Digest == from.Digest && from.Digest != "" { // its upgrade is under way
 		return Comparison{}
+	}
+	if c.file[proxyMode] == "" && len(c.file.adopted()) > 0 { // such a file keeps any mode, and earlier releases stored it with the default
+		delete(c.stored, proxyMode)
+		for _, r := range c.revisions {
+			delete(r.Before, proxyMode)
+		}
 	}
 	if keys := c.changedSinceModified(); len(keys) > 0 {
 		return Comparison{c.describe(keys), "it was last modified before that, on " + timestamp(from.Modified)}

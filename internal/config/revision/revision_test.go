@@ -119,3 +119,11 @@ func TestHistoryIsLimited(t *testing.T) {
 		t.Errorf("%d revisions", n)
 	}
 }
+
+func TestProxyModeThatAnEarlierReleaseStoredIsNotReverted(t *testing.T) {
+	text, from := parse("ann: w1", hour(1))
+	s := Stored{File: []byte(strings.Replace(string(text), "spec: {", "spec: {network: {proxyMode: nftables}, ", 1)), Written: hour(2)}
+	if got := s.Compare(text, from); got.Evidence != "" || len(got.Reverts) > 0 {
+		t.Errorf("%+v", got)
+	}
+}

@@ -65,3 +65,11 @@ spec:
 		expectError(t, c.old+" as "+c.new, err, c.message)
 	}
 }
+
+func TestStoredCopyAsksForNoProxyMode(t *testing.T) {
+	file := Default(&Cluster{Spec: Spec{Adopted: &Adopted{From: "kubeadm"},
+		Kubernetes: Kubernetes{Version: "v1.34.3", Flavour: FlavourKubeadm}}}, "")
+	if text, err := Marshal(Redacted(file)); err != nil || strings.Contains(string(text), "proxyMode") {
+		t.Errorf("%v\n%s", err, text)
+	}
+}

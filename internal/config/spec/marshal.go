@@ -23,6 +23,9 @@ func Redacted(c *Cluster) *Cluster {
 	out := *c
 	out.Spec.SSH, out.Spec.PKI.CAKeyFile, out.Spec.Drills = SSH{}, "", Drills{}
 	out.Spec.Keep = c.Spec.Keep.withFiles(baseName) // the directories are specific to this machine
+	if c.Spec.Network.KeepsProxyMode {              // in the copy, the default would ask for a switch
+		out.Spec.Network.ProxyMode = ""
+	}
 	out.Spec.Hosts = slices.Clone(c.Spec.Hosts)
 	sharing := map[string]int{}
 	for _, h := range c.Spec.Hosts {

@@ -242,3 +242,11 @@ func TestMakeExpired(t *testing.T) {
 		t.Errorf("%v\n%s\n%s", err, text, r.Text())
 	}
 }
+
+func TestDefaultProxyModeIsLeftOut(t *testing.T) {
+	var m maker
+	m.API.KubeProxy, m.file.Spec.Kubernetes.Version = "mode: nftables\n", "v1.34.3"
+	if m.network(); m.file.Spec.Network.ProxyMode != "" {
+		t.Errorf("after a manual switch, the file would ask for %s", m.file.Spec.Network.ProxyMode)
+	}
+}

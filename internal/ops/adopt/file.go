@@ -153,6 +153,9 @@ func (m *maker) network() {
 		n.ProxyMode = "iptables"
 		m.note("", "kube-proxy runs in userspace mode", "the file has the mode iptables, which has no effect on this cluster")
 	}
+	if n.ProxyMode == "nftables" && release.NFTablesByDefault.In(m.file.Spec.Kubernetes.Version) {
+		n.ProxyMode = "" // after a manual switch to another mode, the key would ask to switch back
+	}
 }
 
 // keys takes the key algorithm from the API server's certificate.
