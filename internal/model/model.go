@@ -118,6 +118,7 @@ const (
 type ProxySettings struct {
 	Outdated string // why it has to restart
 	Refusal  string // why the settings cannot work
+	Switches bool   // they include nftables mode, which the stored cluster file does not have yet
 }
 
 // Host is the state of one machine. Hosts can be compared with ==.
@@ -189,6 +190,9 @@ type Host struct {
 type KubeletSettings struct {
 	Due        Set[string] // the fields and flags that have yet to change
 	Unverified bool        // a change has been neither verified nor rolled back
+	Tried      bool        // another node works with the settings that are due
+	// Failing means that a change of settings is unfinished, and that this kubelet, which quorate has changed before, does not work.
+	Failing bool
 }
 
 // LocalLBs are the components that can be a node-local load balancer.

@@ -3,6 +3,7 @@ package kubeapi
 import (
 	"context"
 	"encoding/json"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -29,6 +30,8 @@ type ProxyConfig struct {
 	Behind   []string `json:"behind,omitempty"`   // the nodes that had yet to load that one
 	Pending  []string `json:"pending,omitempty"`  // the nodes that have yet to load the text
 	Updated  []string `json:"updated,omitempty"`  // the nodes on which it works, while others are pending
+	// Begun is when the ConfigMap last had the previous text, by the operator's clock.
+	Begun time.Time `json:"begun,omitzero"`
 	// FormerMode is the mode from which quorate has switched to nftables.
 	FormerMode string `json:"formerMode,omitempty"`
 
@@ -66,7 +69,7 @@ func (c *Client) EditProxyConfig(ctx context.Context, edit func(*ProxyConfig)) (
 			return err
 		}
 		if edit(&p); len(p.Pending) == 0 {
-			p.Previous, p.Behind, p.Updated = "", nil, nil
+			p.Previous, p.Behind, p.Updated, p.Begun = "", nil, nil, time.Time{}
 		}
 		p.Digest = revision.Digest([]byte(p.Text))
 		progress, err := json.Marshal(p)

@@ -31,6 +31,7 @@ func (o *Observation) proxySettings(g *goal.Goal, c *model.Cluster) {
 	if len(p.Changed) > 0 {
 		is = model.ProxySettings{Outdated: "changed: " + strings.Join(p.Changed, ", "), Refusal: o.API.noNFTables()}
 	}
+	is.Switches = p.AsksForNFTables
 	for _, id := range c.IDs() {
 		_, runs := p.Versions[id]
 		_, joined := o.API.Nodes[id]
@@ -71,7 +72,12 @@ func (o *Observation) proxyNotes() (out []string) {
 	if o.API.Err != nil || p.To == "" {
 		return nil
 	}
-	if n := o.Goal.File.Spec.Network; p.To != n.ProxyMode && !n.KeepsProxyMode && p.To != "userspace" {
+	switch n := o.Goal.File.Spec.Network; {
+	case p.To == n.ProxyMode, n.KeepsProxyMode, p.To == "userspace":
+	case n.ProxyMode == "nftables":
+		out = append(out, fmt.Sprintf("kube-proxy stays in %[1]s mode, because spec.network.proxyMode was already nftables in the last applied "+
+			"file; to switch, apply the file with proxyMode: %[1]s, and then with nftables", p.To))
+	default:
 		out = append(out, fmt.Sprintf("kube-proxy stays in %s mode although spec.network.proxyMode is %s: quorate only switches an adopted "+
 			"cluster to nftables, and undoes its own switch", p.To, n.ProxyMode))
 	}

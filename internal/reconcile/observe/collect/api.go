@@ -76,8 +76,12 @@ func read(ctx context.Context, v *observe.APIView, c *kubeapi.Client, ob *observ
 			}
 			return plugin(ctx, v, c, ob, nodes)
 		},
-		func() (err error) { v.Proxy, err = proxySettings(ctx, c, ob.Goal); return err },
-		func() error { return readApplied(ctx, v, c, ob.Goal.File) },
+		func() (err error) {
+			if err = readApplied(ctx, v, c, ob.Goal.File); err == nil {
+				v.Proxy, err = proxySettings(ctx, c, ob.Goal, v.Stored.File)
+			}
+			return err
+		},
 		func() (err error) { v.OldCAs, err = c.HasOldCAs(ctx, keys); return err },
 	}
 	if ob.Goal.Want.Origins.AdoptedKubeadm() {

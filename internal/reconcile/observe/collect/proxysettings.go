@@ -15,7 +15,7 @@ import (
 
 // proxySettings compares an adopted kube-proxy with the file. A recovery leaves that to the next apply, since it cannot plan for the
 // ConfigMap that it will restore.
-func proxySettings(ctx context.Context, c *kubeapi.Client, g *goal.Goal) (v observe.ProxyView, err error) {
+func proxySettings(ctx context.Context, c *kubeapi.Client, g *goal.Goal, stored []byte) (v observe.ProxyView, err error) {
 	if !g.Want.Origins.AdoptedKubeadm() || g.Recovery != nil {
 		return v, nil
 	}
@@ -23,7 +23,7 @@ func proxySettings(ctx context.Context, c *kubeapi.Client, g *goal.Goal) (v obse
 	if errors.Is(err, fs.ErrNotExist) { // the cluster uses a replacement for kube-proxy
 		return v, nil
 	}
-	v.ProxyEdit, v.Pending = addon.EditProxy(config, g.File.Spec), config.Pending
+	v.ProxyEdit, v.Pending = addon.EditProxy(config, g.File.Spec, stored), config.Pending
 	if err != nil || len(v.Changed)+len(v.Pending) == 0 {
 		return v, err
 	}

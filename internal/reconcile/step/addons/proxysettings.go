@@ -6,6 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
@@ -54,6 +58,17 @@ func proxyInTurn(have, want model.Cluster) error {
 	for _, id := range want.Critical() {
 		if model.Differs(have.Hosts[id].Components[model.APIServer].Running, want.Hosts[id].Components[model.APIServer].Running) {
 			return fmt.Errorf("the API server on %s has not been updated yet", id)
+		}
+	}
+	return nil
+}
+
+// afterProxySwitch keeps the cluster file from being stored while a switch to nftables may still be reverted. Only the difference from the
+// stored file asks for that switch.
+func afterProxySwitch(have, want model.Cluster) error {
+	for _, id := range want.IDs() {
+		if have.Hosts[id].ProxySettings.Switches {
+			return precond.NotYet(have, id, fmt.Sprintf("kube-proxy on %s does not have its new settings yet", id))
 		}
 	}
 	return nil
@@ -108,8 +123,12 @@ func (s ConfigureProxy) Do(ctx context.Context, e remote.Env) error {
 
 // beginRollout writes the file's settings to the ConfigMap, unless it has them.
 func beginRollout(ctx context.Context, e remote.Env, c *kubeapi.Client) (kubeapi.ProxyConfig, error) {
+	stored, _, err := c.StoredFile(ctx)
+	if err != nil {
+		return kubeapi.ProxyConfig{}, err
+	}
 	return c.EditProxyConfig(ctx, func(p *kubeapi.ProxyConfig) {
-		edit := addon.EditProxy(*p, e.Goal.File.Spec)
+		edit := addon.EditProxy(*p, e.Goal.File.Spec, stored.File)
 		if len(edit.Changed) == 0 {
 			return
 		}
@@ -117,7 +136,7 @@ func beginRollout(ctx context.Context, e remote.Env, c *kubeapi.Client) (kubeapi
 			p.FormerMode = edit.From
 		}
 		if p.Previous = p.Working(); p.Previous == p.Text {
-			p.Behind = p.Pending
+			p.Behind, p.Begun = p.Pending, time.Now().UTC().Truncate(time.Second)
 		}
 		p.Text, p.Pending, p.Updated = edit.Text, nil, nil
 		for _, id := range e.Goal.Want.IDs() {
@@ -139,9 +158,11 @@ func noteUpdated(ctx context.Context, c *kubeapi.Client, node string) error {
 func revertProxy(ctx context.Context, e remote.Env, c *kubeapi.Client) string {
 	const next = "; correct the cluster file or the node, then apply again"
 	node := string(e.ID())
+	pods, unlisted := c.ProxyPods(ctx, "")
 	config, err := c.EditProxyConfig(ctx, func(p *kubeapi.ProxyConfig) {
 		if p.Previous != "" && p.Previous != p.Text {
-			p.Text, p.Pending, p.Updated = p.Previous, lists.Set(slices.Concat(p.Behind, p.Updated, []string{node})), nil
+			early := lists.Where(p.Pending, func(other string) bool { return unlisted != nil || startedSince(pods, other, p.Begun) })
+			p.Text, p.Pending, p.Updated = p.Previous, lists.Set(slices.Concat(p.Behind, p.Updated, early, []string{node})), nil
 		}
 	})
 	if err != nil {
@@ -154,7 +175,18 @@ func revertProxy(ctx context.Context, e remote.Env, c *kubeapi.Client) string {
 	case err != nil:
 		return "the ConfigMap has the previous settings again, but: " + err.Error() + next
 	case len(config.Pending) > 1:
-		return "this node and the ConfigMap have the previous settings again, but not all other nodes do" + next
+		return "this node and the ConfigMap have the previous settings again, but kube-proxy on " +
+			strings.Join(lists.Without(config.Pending, []string{node}), ", ") + " may not have them until the next apply" + next
 	}
 	return "this node and the ConfigMap have the previous settings again" + next
+}
+
+// startedSince reports whether a node's kube-proxy has started since a time, or is about to. It then loads the ConfigMap out of turn.
+func startedSince(pods []corev1.Pod, node string, since time.Time) bool {
+	return slices.ContainsFunc(pods, func(p corev1.Pod) bool {
+		all := p.Status.ContainerStatuses
+		return p.Spec.NodeName == node && (len(all) == 0 || slices.ContainsFunc(all, func(s corev1.ContainerStatus) bool {
+			return s.State.Running == nil || !s.State.Running.StartedAt.Time.Before(since)
+		}))
+	})
 }

@@ -11,8 +11,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/client-go/rest"
@@ -33,6 +35,7 @@ const oldProxyConfig = "mode: iptables # as adopted\n"
 type proxyCluster struct {
 	config   corev1.ConfigMap
 	loaded   map[string]string
+	started  map[string]time.Time
 	restarts int
 	broken   string
 	env      remote.Env
@@ -50,6 +53,16 @@ func (p *proxyCluster) RoundTrip(r *http.Request) (*http.Response, error) {
 		p.loaded[name] = p.config.Data["config.conf"]
 	case name == "kube-proxy":
 		err = json.NewEncoder(w).Encode(p.config)
+	case name == "quorate-cluster":
+		w.WriteHeader(http.StatusNotFound)
+	case name == "pods" && !r.URL.Query().Has("fieldSelector"):
+		var all corev1.PodList
+		for node, at := range p.started {
+			state := corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(at)}}
+			all.Items = append(all.Items, corev1.Pod{Spec: corev1.PodSpec{NodeName: node},
+				Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{State: state}}}})
+		}
+		err = json.NewEncoder(w).Encode(all)
 	case name == "pods":
 		node, state := strings.TrimPrefix(r.URL.Query().Get("fieldSelector"), "spec.nodeName="), "running"
 		if node == p.broken && p.loaded[node] != oldProxyConfig {
@@ -118,5 +131,19 @@ func TestUntriedProxySettingLeavesWithItsKey(t *testing.T) {
 	p.env.Goal.File.Spec.KubeProxyConfiguration = nil
 	if err := p.configure(t.Context(), "w1"); err != nil || p.loaded["w1"] != "mode: iptables\n" {
 		t.Errorf("%v: %q", err, p.loaded)
+	}
+}
+
+func TestProxyThatRestartedDuringATrialIsReplaced(t *testing.T) {
+	p, c := newProxyCluster(t, "w1")
+	testenv.Must(beginRollout(t.Context(), p.env, c))
+	p.started = map[string]time.Time{"w2": time.Now().Add(-time.Hour), "w3": time.Now()}
+	testenv.Contains(t, fmt.Sprint(p.configure(t.Context(), "w1")), "kube-proxy on w3 may not have them")
+	p.env.Goal.File.Spec.KubeProxyConfiguration = nil
+	for _, node := range []string{"w2", "w3"} {
+		testenv.Check(t, p.configure(t.Context(), node))
+	}
+	if p.loaded["w2"] != "" || p.loaded["w3"] != oldProxyConfig {
+		t.Errorf("nodes: %q", p.loaded)
 	}
 }

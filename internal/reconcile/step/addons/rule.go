@@ -52,6 +52,9 @@ func addonStep(have, want model.Cluster, at precond.Host, name string) plan.Step
 	if name == goal.KubeletAddon || name == goal.ClusterAddon {
 		s.early = afterKubelets(have, want, name)
 	}
+	if name == goal.ClusterAddon && s.early == nil {
+		s.early = afterProxySwitch(have, want)
+	}
 	if !adopted || !slices.Contains(ByKubeadm, name) {
 		return s
 	}
