@@ -133,6 +133,7 @@ func notServing(is, want model.Host) string {
 		{is.Ready, want.Ready, "kube-apiserver is running, but is not ready"},
 		{is.Node.Registered, want.Node.Registered, "the kubelet has not registered its node"},
 		{is.Node.Ready, want.Node.Ready, "the node is not Ready"},
+		{model.Is(!is.KubeletSettings.Failing), model.Is(!want.KubeletSettings.Failing), "the node is not Ready or its kubelet keeps exiting"},
 		{is.Node.Configured, want.Node.Configured, "the node is still cordoned, or its pod CIDR, labels or taints differ"},
 		{model.Is(is.KubeVIP.Running), model.Is(want.KubeVIP.Running), "kube-vip is not running"},
 		{model.Is(!is.KubeVIP.Expired), model.Is(!want.KubeVIP.Expired), "the client certificate in kube-vip's kubeconfig has expired"},

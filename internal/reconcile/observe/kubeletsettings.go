@@ -2,6 +2,7 @@ package observe
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 
 	"sigs.k8s.io/yaml"
@@ -28,27 +29,97 @@ func (o *Observation) noteKubeletSettings(c *model.Cluster, g *goal.Goal) {
 	for _, id := range nodes {
 		g.KubeletFields = lists.Add(g.KubeletFields, o.Facts[id].KubeletSettings.Edited...)
 	}
+	was, now := o.kubeletFlagsInFiles(g)
+	unfinished := o.noteKubeletConfigMaps(c, g) || now.all() != nil && !reflect.DeepEqual(was.all(), now.all())
+	due := map[model.HostID][]string{}
 	for _, id := range nodes {
-		is, due := o.Facts[id].KubeletSettings, edited
-		if h := c.Hosts[id]; h.Up() && h.Runs(model.Kubelet) { // only its process shows its flags and which files it reads
-			due = kubeletconfig.For(g.File, string(id), g.KubeletFields).Differences(is.Files, is.Flags)
-		}
-		if len(due) > 0 || is.Unverified {
+		due[id] = o.kubeletSettingsDue(c, g, id, edited, !reflect.DeepEqual(was.of(id), now.of(id)))
+		unfinished = unfinished || len(due[id]) > 0
+	}
+	works := func(id model.HostID) bool {
+		h := c.Hosts[id]
+		return h.Runs(model.Kubelet) && !o.Facts[id].CrashLooping(model.Kubelet) && !h.Node.Ready.Is(false)
+	}
+	repairing := o.API.Err != nil || g.Recovery != nil || o.Recovering() // nothing may block that
+	tried := slices.ContainsFunc(nodes, func(id model.HostID) bool {
+		is := o.Facts[id].KubeletSettings
+		return is.Changed && !is.Unverified && len(due[id]) == 0 && works(id)
+	})
+	for _, id := range nodes {
+		is := o.Facts[id].KubeletSettings
+		failing := unfinished && is.Changed && !works(id) && !repairing
+		if len(due[id]) > 0 || is.Unverified || failing {
+			shared := len(lists.Without(due[id], kubeletconfig.OfHost(g.File, string(id)))) == len(due[id])
 			c.Edit(id, func(h *model.Host) {
-				h.KubeletSettings = model.KubeletSettings{Due: model.SetOf(due...), Unverified: is.Unverified}
+				h.KubeletSettings = model.KubeletSettings{Due: model.SetOf(due[id]...), Unverified: is.Unverified, Tried: tried && shared,
+					Failing: failing}
 			})
 		}
 	}
+}
+
+// kubeletSettingsDue returns the fields and flags that a kubelet lacks. Earlier releases accepted hosts[].kubelet for an adopted node and
+// ignored it, so that alone changes a kubelet for the first time only if it was edited.
+func (o *Observation) kubeletSettingsDue(c *model.Cluster, g *goal.Goal, id model.HostID, edited []string, ownEdited bool) []string {
+	is, own := o.Facts[id].KubeletSettings, kubeletconfig.OfHost(g.File, string(id))
+	if h := c.Hosts[id]; !h.Up() || !h.Runs(model.Kubelet) { // only its process shows its flags and which files it reads
+		if ownEdited {
+			return slices.Concat(edited, own)
+		}
+		return edited
+	}
+	due := kubeletconfig.For(g.File, string(id), g.KubeletFields).Differences(is.Files, is.Flags)
+	if !ownEdited && !is.Changed && len(lists.Without(due, own)) == 0 {
+		return nil
+	}
+	return due
+}
+
+// noteKubeletConfigMaps records and reports whether kubeadm's ConfigMaps lack an edited field.
+func (o *Observation) noteKubeletConfigMaps(c *model.Cluster, g *goal.Goal) (lacks bool) {
 	if o.API.Err != nil || len(o.API.KubeletConfigs) == 0 {
-		return
+		return false
 	}
 	c.Addons[goal.KubeletAddon] = model.Valid(service.AsFound)
 	for _, text := range o.API.KubeletConfigs {
 		if len(fieldsLacking(g, g.KubeletFields, []edit.File{{Text: text}}, nil)) > 0 {
 			g.Want.Addons = maps.Clone(g.Want.Addons)
 			c.Addons[goal.KubeletAddon], g.Want.Addons[goal.KubeletAddon] = model.Valid(model.Older), model.Valid(service.AsFound)
+			return true
 		}
 	}
+	return false
+}
+
+// kubeletFlags are components.kubelet and hosts[].kubelet of a cluster file, which may be from another release.
+type kubeletFlags struct {
+	Spec struct {
+		Components struct{ Kubelet any }
+		Hosts      []struct {
+			Name    model.HostID
+			Kubelet any
+		}
+	}
+}
+
+func (f kubeletFlags) all() any { return f.Spec.Components.Kubelet }
+
+func (f kubeletFlags) of(id model.HostID) any {
+	for _, h := range f.Spec.Hosts {
+		if h.Name == id {
+			return h.Kubelet
+		}
+	}
+	return nil
+}
+
+// kubeletFlagsInFiles returns those of the stored file and of the operator's. Both are empty if nothing is known to have been edited.
+func (o *Observation) kubeletFlagsInFiles(g *goal.Goal) (was, now kubeletFlags) {
+	if !kubeletconfig.InFile(g.File) || o.API.Err != nil || model.Same(o.Have.Addons[goal.ClusterAddon], g.Want.Addons[goal.ClusterAddon]) ||
+		yaml.Unmarshal(o.API.Stored.File, &was) != nil || yaml.Unmarshal(g.Applied(), &now) != nil {
+		return kubeletFlags{}, kubeletFlags{}
+	}
+	return was, now
 }
 
 // editedKubeletFields returns the fields that differ from the stored cluster file. Until there is one, it returns those that adopt cannot

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/service"
@@ -45,6 +46,46 @@ func TestOnlyEditedKubeletFieldsAreCompared(t *testing.T) {
 		configMap := model.Same(o.Have.Addons[goal.KubeletAddon], model.Valid(model.Older))
 		if node != c.nodeDue || configMap != c.configMapDue {
 			t.Errorf("%s: the node changes: %t; the ConfigMap: %t", name, node, configMap)
+		}
+	}
+}
+
+// kubeletSettingsOf returns what is noted for a running kubelet, given the spec of the stored file.
+func kubeletSettingsOf(o *Observation, stored string, is inspect.KubeletSettings, ready bool) model.KubeletSettings {
+	o.API.Stored.File, o.Facts["cp1"] = []byte("spec: "+stored), inspect.Facts{KubeletSettings: is}
+	o.Have.Edit("cp1", func(h *model.Host) {
+		h.Components[model.Kubelet].Running, h.Node.Ready = model.Is(service.AsFound), model.Is(ready)
+	})
+	o.noteKubeletSettings(&o.Have, o.Goal)
+	return o.Have.Hosts["cp1"].KubeletSettings
+}
+
+func TestHostSettingsThatAnEarlierReleaseIgnoredAreNoEdit(t *testing.T) {
+	for _, c := range []struct {
+		stored       string
+		changed, due bool
+	}{{"3", false, false}, {"2", false, true}, {"3", true, true}} {
+		o := afterReset(t, "t", "enabled")
+		o.Goal.File.Spec.Hosts[0].Kubelet = &spec.HostKubelet{ExtraArgs: map[string]spec.Values{"v": {"3"}}}
+		stored := "{hosts: [{name: cp1, kubelet: {extraArgs: {v: '" + c.stored + "'}}}]}"
+		if got := kubeletSettingsOf(o, stored, inspect.KubeletSettings{Changed: c.changed}, true); got.Due.Has("--v") != c.due {
+			t.Errorf("%+v: got %+v", c, got)
+		}
+	}
+}
+
+func TestChangedKubeletMustBeReadyWhileAChangeIsUnfinished(t *testing.T) {
+	const before, after = "{maxPods: 110}", "{maxPods: 150}"
+	for _, c := range []struct {
+		configMap               string
+		changed, ready, failing bool
+	}{{before, true, false, true}, {before, true, true, false}, {before, false, false, false}, {after, true, false, false}} {
+		o := afterReset(t, "t", "enabled")
+		o.Goal.File.Spec.KubeletConfiguration = map[string]any{"maxPods": 150}
+		o.API.KubeletConfigs = map[string]string{"kubelet-config": c.configMap}
+		is := inspect.KubeletSettings{Files: []edit.File{{Text: after}}, Changed: c.changed}
+		if got := kubeletSettingsOf(o, "{kubeletConfiguration: "+before+"}", is, c.ready); got.Failing != c.failing {
+			t.Errorf("%+v: got %+v", c, got)
 		}
 	}
 }

@@ -39,7 +39,7 @@ func TestKubeletWithoutANodeIsRestarted(t *testing.T) {
 }
 
 func TestKubeletSettingsChangeNodeByNode(t *testing.T) {
-	have, want := steptest.Adopted(steptest.MadeBy(steptest.KubeadmFixed, "cp1", "w1"), steptest.WantBy(steptest.KubeadmFixed, "cp1", "w1"))
+	have, want := adoptedPair()
 	for _, id := range have.IDs() {
 		have.Edit(id, func(h *model.Host) { h.KubeletSettings.Due = model.SetOf("maxPods") })
 	}
@@ -56,5 +56,40 @@ func TestKubeletSettingsChangeNodeByNode(t *testing.T) {
 			t.Fatalf("%s is missing or too early:\n%s", name, p.Text())
 		}
 		last = stage[name]
+	}
+}
+
+func adoptedPair() (have, want model.Cluster) {
+	return steptest.Adopted(steptest.MadeBy(steptest.KubeadmFixed, "cp1", "w1"), steptest.WantBy(steptest.KubeadmFixed, "cp1", "w1"))
+}
+
+func TestFailingKubeletKeepsSettingsFromOthers(t *testing.T) {
+	have, want := adoptedPair()
+	have.Edit("w1", func(h *model.Host) { h.KubeletSettings.Due = model.SetOf("maxPods") })
+	have.Edit("cp1", func(h *model.Host) { h.KubeletSettings.Failing = true })
+	text := plan.Make(have, want, step.Rules()).Text()
+	if !strings.Contains(text, "no other kubelet gets them") || strings.Contains(text, "maxPods") {
+		t.Errorf("the change goes on:\n%s", text)
+	}
+	have.Edit("cp1", func(h *model.Host) { h.KubeletSettings.Due = model.SetOf("corrected") })
+	p := plan.Make(have, want, step.Rules())
+	if before, _, found := strings.Cut(p.Text(), "maxPods"); len(p.Blocked) > 0 || !found || !strings.Contains(before, "corrected") {
+		t.Errorf("a corrected file does not reach that kubelet first:\n%s", p.Text())
+	}
+}
+
+func TestFileIsStoredAfterTheSwitchToNFTables(t *testing.T) {
+	have, want := adoptedPair()
+	for _, id := range have.IDs() {
+		have.Edit(id, func(h *model.Host) { h.ProxySettings = model.ProxySettings{Outdated: "changed: mode", Switches: true} })
+	}
+	p, stage := plan.Make(have, want, step.Rules()), map[string]int{}
+	for i, st := range p.Stages {
+		for _, s := range st.Steps {
+			stage[s.About().Kind] = i + 1
+		}
+	}
+	if len(p.Blocked) > 0 || stage["configure-proxy"] == 0 || stage["addon-cluster"] <= stage["configure-proxy"] {
+		t.Errorf("plan:\n%s", p.Text())
 	}
 }

@@ -34,6 +34,21 @@ func For(file *spec.Cluster, host string, fields []string) Settings {
 	return s
 }
 
+// OfHost returns the settings in a host's own entry, named as by Differences.
+func OfHost(file *spec.Cluster, host string) (names []string) {
+	h, found := file.Host(host)
+	if !found || h.Kubelet == nil {
+		return nil
+	}
+	if h.Kubelet.ResolvConf != "" {
+		names = append(names, "resolvConf")
+	}
+	for _, flag := range slices.Sorted(maps.Keys(h.Kubelet.ExtraArgs)) {
+		names = append(names, "--"+flag)
+	}
+	return names
+}
+
 // InFile reports whether the cluster file has any kubelet settings.
 func InFile(file *spec.Cluster) bool {
 	return len(file.Spec.KubeletConfiguration)+len(file.Spec.Components["kubelet"].ExtraArgs) > 0 ||

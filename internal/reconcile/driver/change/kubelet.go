@@ -28,7 +28,8 @@ var kubeletScript string
 func KubeletSettings(ctx context.Context, e remote.Env) error {
 	const name = "kubelet-settings"
 	at := e.Goal.Layout
-	if _, err := remote.ShDetached(ctx, e, "finish an earlier change to the kubelet", name, at.Script(kubeletScript)); err != nil {
+	script := at.Script(kubeletTrial(e.Have.Hosts[e.ID()].KubeletSettings) + kubeletScript)
+	if _, err := remote.ShDetached(ctx, e, "finish an earlier change to the kubelet", name, script); err != nil {
 		return remote.WithStderr(err)
 	}
 	files, err := editedKubeletFiles(ctx, e)
@@ -45,7 +46,7 @@ func KubeletSettings(ctx context.Context, e remote.Env) error {
 	if _, err := e.Host.WriteFiles(ctx, staged); err != nil {
 		return err
 	}
-	kept, err := remote.ShDetached(ctx, e, "change the kubelet's settings", name, at.Script(kubeletScript), paths...)
+	kept, err := remote.ShDetached(ctx, e, "change the kubelet's settings", name, script, paths...)
 	if _, ran := errors.AsType[*host.ExitError](err); ran {
 		return fmt.Errorf("%w: %w", remote.ErrBlocked, remote.WithStderr(err))
 	} else if err != nil {
@@ -55,6 +56,15 @@ func KubeletSettings(ctx context.Context, e remote.Env) error {
 		e.Keep(f.Path, kept+f.Path)
 	}
 	return nil
+}
+
+// kubeletTrial sets how many seconds the kubelet must stay up. For untried settings, that is longer than the 50 s after which a node whose
+// kubelet does not report is no longer Ready.
+func kubeletTrial(s model.KubeletSettings) string {
+	if s.Tried {
+		return "trial=10\n"
+	}
+	return "trial=60\n"
 }
 
 // editedKubeletFiles returns the files that have to change, with their new contents.

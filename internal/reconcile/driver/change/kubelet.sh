@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Replaces files of the kubelet and restarts it. Unless it stays up, the old files are restored and the exit status is 1.
+# Replaces files of the kubelet and restarts it. Unless it stays up for $trial seconds, the old files are restored and the exit status is 1.
 # The arguments are the files; the new content of each is at the same path below $stage. Prints the directory of the backups.
 # It first rolls back a change that was cut short. Without arguments, that is all it does.
 stage=$AT_STAGE/kubelet-settings unit=$UNIT_KUBELET.service
@@ -28,10 +28,10 @@ roll_back() {
 # A kubelet checks some settings, such as reserved resources, only after it has begun to listen.
 stays_up() {
 	pid=$(main_pid) waited=0 listened=0
-	while [ $listened -lt 10 ]; do
+	while [ $listened -lt $trial ]; do
 		sleep 1
 		waited=$((waited + 1))
-		[ "$pid" != 0 ] && [ "$(main_pid)" = "$pid" ] && [ $waited -le 70 ] || return 1
+		[ "$pid" != 0 ] && [ "$(main_pid)" = "$pid" ] && [ $waited -le $((trial + 60)) ] || return 1
 		if [ $listened != 0 ] || ss -ltnp | grep -qE "(pid=|\",)$pid,"; then listened=$((listened + 1)); fi
 	done
 }

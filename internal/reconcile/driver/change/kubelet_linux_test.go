@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// fakeKubelet runs only if its configuration says "good". With "cut", the script is killed.
+// fakeKubelet runs only if its configuration says "good". With "cut", the script is killed. With "late", it exits after 30 s.
 const fakeKubelet = `set -eu
 AT_STAGE=$PWD/stage AT_KEPT=$PWD/kept AT_KUBELET_EDITED=$PWD/edited AT_KUBELET_ROLLBACK=$PWD/rollback UNIT_KUBELET=kubelet
 systemctl() { [ "$1" != show ] || echo "MainPID=$(grep -c good config)"; }
@@ -21,7 +22,8 @@ timeout() { shift; "$@"; }
 journalctl() { echo "Error: invalid"; }
 ss() { echo pid=1,; }
 sync() { :; }
-sleep() { ! grep -q cut config || kill -9 $$; }
+slept=0
+sleep() { ! grep -q cut config || kill -9 $$; slept=$((slept + 1)); [ $slept != 30 ] || sed -i '/late/d' config; }
 [ $# = 0 ] || { mkdir -p "stage/kubelet-settings$PWD"; echo "$1" >"stage/kubelet-settings$PWD/config"; set -- "$PWD/config"; }
 `
 
@@ -30,7 +32,7 @@ func TestKubeletSettingsAreRolledBack(t *testing.T) {
 	testenv.WriteFile(t, filepath.Join(dir, "config"), []byte("good\n"), 0o600)
 	try := func(code int, want string, args ...string) {
 		t.Helper()
-		cmd := exec.Command("sh", append([]string{"-c", fakeKubelet + kubeletScript, "sh"}, args...)...)
+		cmd := exec.Command("sh", append([]string{"-c", fakeKubelet + kubeletTrial(model.KubeletSettings{}) + kubeletScript, "sh"}, args...)...)
 		cmd.Dir = dir
 		out, _ := cmd.CombinedOutput()
 		_, err := os.Stat(filepath.Join(dir, "rollback"))
@@ -40,6 +42,7 @@ func TestKubeletSettingsAreRolledBack(t *testing.T) {
 		}
 	}
 	try(1, "good", "bad")
+	try(1, "good", "good until late")
 	try(-1, "cut", "cut")
 	try(0, "good")
 	try(0, "good too", "good too")

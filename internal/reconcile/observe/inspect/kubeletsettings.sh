@@ -22,6 +22,7 @@ END
 		while IFS= read -r f; do n=$((n + 1)); frame "kubelet-config $n"; show "$f"; done
 	}
 	frame "kubelet-edited"; show $AT_KUBELET_EDITED
+	frame "kubelet-changed"; [ ! -s $AT_KUBELET_EDITED ] || echo yes
 	# A change may have begun or ended while the files were read.
 	frame "kubelet-unverified"; [ ! -e $AT_KUBELET_ROLLBACK ] || k=yes; echo "$k"
 fi

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/driver/change"
@@ -26,15 +27,24 @@ type ConfigureKubelet struct {
 
 func (s ConfigureKubelet) About() plan.About {
 	return plan.About{Kind: "configure-kubelet", Host: s.ID, Title: "restart kubelet with new settings",
-		Why:     cmp.Or(strings.Join(s.due.List(), ", "), "an earlier change was interrupted"),
+		Why:     cmp.Or(strings.Join(s.due.List(), ", "), "an earlier change is unfinished"),
 		Seconds: Downtime(model.Kubelet), Exclusive: "change of kubelet settings"}
 }
+
+const mayBeSettings = "and new settings may be the cause, so no other kubelet gets them; "
+
+var orRestore = "or correct the cluster file and, if the kubelet does not stay up, restore its files from the backup in " +
+	layout.Kubeadm().Own.Kept + " on the host; then apply again"
 
 func (s ConfigureKubelet) Need(c model.Cluster) error {
 	h := c.Hosts[s.ID]
 	switch err := s.Reach(c); {
 	case err != nil, h.KubeletSettings.Unverified:
 		return err
+	case h.KubeletSettings.Failing && !h.Runs(model.Kubelet):
+		return precond.Operator("its kubelet is not running, " + mayBeSettings + "start it, " + orRestore)
+	case h.KubeletSettings.Failing && h.KubeletSettings.Due.IsEmpty():
+		return precond.Operator("its node is not Ready or its kubelet keeps exiting, " + mayBeSettings + "repair the node, " + orRestore)
 	case h.Marked.Is(false):
 		return errors.New("it does not have the cluster marker file yet")
 	case !h.Runs(model.Kubelet):
@@ -79,7 +89,8 @@ func SettingsFirst(rule plan.Rule) plan.Rule {
 			return steps
 		}
 		first := have.Hosts[next.ID]
-		proceeds := first.Up() && first.LeftOut == "" && (first.Runs(model.Kubelet) || first.KubeletSettings.Unverified)
+		proceeds := first.Up() && first.LeftOut == "" && (first.Runs(model.Kubelet) || first.KubeletSettings.Unverified) ||
+			first.KubeletSettings.Failing
 		for i, s := range steps {
 			r, is := s.(Step)
 			if !is || !slices.Contains(r.Set, model.Kubelet) {
@@ -96,8 +107,9 @@ func SettingsFirst(rule plan.Rule) plan.Rule {
 	}
 }
 
-// nextToConfigure prefers a node whose change was interrupted, then workers. Nodes that cannot be changed come last, unless the cluster
-// has no stored file: adopt may then have copied the settings from such a node, in which case they are not new.
+// nextToConfigure prefers a node whose change was interrupted, then one that the change may have broken, then workers. Other nodes that
+// cannot be changed come last, unless the cluster has no stored file: adopt may then have copied the settings from such a node, in which
+// case they are not new.
 func nextToConfigure(have, want model.Cluster) (next ConfigureKubelet, found bool) {
 	if !want.Origins.Adopted() {
 		return next, false
@@ -108,14 +120,16 @@ func nextToConfigure(have, want model.Cluster) (next ConfigureKubelet, found boo
 			continue
 		}
 		h := have.Hosts[id]
-		rank := 2 + model.Ordinal(h.Roles.Has(model.ControlPlane))
+		rank := 4 + model.Ordinal(h.Roles.Has(model.ControlPlane))
 		switch down := !h.Up() || !h.Runs(model.Kubelet); {
 		case h.KubeletSettings.Unverified:
 			rank = 0
+		case h.KubeletSettings.Failing: // a corrected file repairs those that still run
+			rank = 1 + model.Ordinal(down || h.KubeletSettings.Due.IsEmpty())
 		case down && have.Addons[goal.ClusterAddon].Is(model.Installed{}):
-			rank = 1
+			rank = 3
 		case down || h.LeftOut != "":
-			rank = 4
+			rank = 6
 		}
 		if !found || rank < best {
 			next, found, best = ConfigureKubelet{precond.HostOf(want, id), h.KubeletSettings.Due}, true, rank
@@ -127,6 +141,9 @@ func nextToConfigure(have, want model.Cluster) (next ConfigureKubelet, found boo
 // awaited returns the error for a step that waits for this one.
 func (s ConfigureKubelet) awaited(c model.Cluster) error {
 	what := fmt.Sprintf("the kubelet on %s does not have its new settings yet", s.ID)
+	if c.Hosts[s.ID].KubeletSettings.Failing {
+		what = fmt.Sprintf("the kubelet on %s has to work first", s.ID)
+	}
 	if err := s.Reach(c); err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
