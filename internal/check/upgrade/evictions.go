@@ -38,7 +38,7 @@ func (l *checker) evictions(ctx context.Context, on model.HostID, pods []corev1.
 		}
 	}
 	if len(naked) > 0 {
-		l.note(finding.Error, DrainCheck, "delete them, or apply with --force-drain, which deletes them",
+		l.note(finding.Error, DrainCheck, "delete them, or use --force-drain, which deletes them",
 			"no controller would recreate these pods after a drain: %s", some(naked))
 	}
 	budgets, err := list[policyv1.PodDisruptionBudget](ctx, l, on, "/apis/policy/v1/poddisruptionbudgets")
@@ -75,7 +75,7 @@ func (l *checker) refused(pod corev1.Pod, r kubeapi.Refusal, budgets []policyv1.
 	switch is := b.Status; {
 	case r.Reason == "":
 	case !r.Temporary:
-		l.note(finding.Error, DrainCheck, "correct the budgets or the admission rule, or apply with --force-drain",
+		l.note(finding.Error, DrainCheck, "correct the budgets or the admission rule, or use --force-drain",
 			"the API server refuses to evict %s: %s", p, r.Reason)
 	case !named || is.ObservedGeneration < b.Generation:
 		l.note(finding.Warning, DrainCheck, "the drain will wait for it", "the API server does not evict %s now: %s", p, r.Reason)
@@ -84,7 +84,7 @@ func (l *checker) refused(pod corev1.Pod, r kubeapi.Refusal, budgets []policyv1.
 			"the PodDisruptionBudget %s/%s allows no eviction of %s now", b.Namespace, b.Name, p)
 	case is.ExpectedPods > 0 && is.CurrentHealthy >= is.ExpectedPods:
 		l.note(finding.Error, DrainCheck,
-			"add a replica, relax the budget, cordon the node first if an operator then moves the pod, or apply with --force-drain",
+			"add a replica, relax the budget, cordon the node first if an operator then moves the pod, or use --force-drain",
 			"the PodDisruptionBudget %s/%s allows no eviction although all its pods are ready", b.Namespace, b.Name)
 	default:
 		l.note(finding.Warning, DrainCheck, "get its pods ready, or the drain will wait for them",

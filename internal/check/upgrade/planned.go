@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
@@ -67,9 +66,7 @@ func PlannedDrains(ctx context.Context, ob *observe.Observation, p *plan.Plan, f
 	}
 	l.warnIfFailed(DrainCheck, err)
 	for _, f := range l.Findings {
-		if len(rolled) > 0 {
-			p.Notes = append(p.Notes, strings.ReplaceAll(f.Summary(), "apply with", "roll with"))
-		} else if f.Blocks(nil) && !force {
+		if len(rolled) == 0 && f.Blocks(nil) && !force {
 			p.Blocked = append(p.Blocked, plan.Refused{Step: removal, Err: errors.New(f.Summary())})
 		} else {
 			p.Notes = append(p.Notes, f.Summary())

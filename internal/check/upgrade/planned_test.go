@@ -76,7 +76,7 @@ func TestRollWarnsOfBlockedDrains(t *testing.T) {
 			ob.API.Nodes = map[model.HostID]kubeapi.NodeStatus{"cp1": {}, "w1": {Ready: true}, "w2": {}}
 			p := plan.Plan{Stages: []plan.Stage{{After: ob.Have, Steps: []plan.Step{stepOnW1{kind: "drain"}, stepOnW1{kind: kind}}}}}
 			PlannedDrains(t.Context(), ob, &p, Sources{Get: api.get, DryRunEviction: api.evict}, false)
-			if len(p.Blocked) > 0 || strings.Contains(strings.Join(p.Notes, " "), "roll with --force-drain") != warns {
+			if len(p.Blocked) > 0 || strings.Contains(strings.Join(p.Notes, " "), "use --force-drain") != warns {
 				t.Errorf("%s: notes %q, blocked %v", kind, p.Notes, p.Blocked)
 			}
 		}

@@ -108,9 +108,8 @@ func (r *Roll) vacate(ctx context.Context, st plan.Stage, id model.HostID, is st
 			switch err := drainOf(id).Do(ctx, e); {
 			case err == nil:
 				return r.cordon(ctx, id, true) // removes the drain's annotations
-			case errors.Is(err, remote.ErrBlocked):
-				return errors.New(strings.ReplaceAll(err.Error(), "apply with", "repeat the command with"))
-			case !errors.Is(err, remote.ErrNotYet) && time.Now().After(e.Drain.Until), !wait.Sleep(ctx, pollEvery):
+			case errors.Is(err, remote.ErrBlocked), !errors.Is(err, remote.ErrNotYet) && time.Now().After(e.Drain.Until),
+				!wait.Sleep(ctx, pollEvery):
 				return err
 			default:
 				waiting(err)

@@ -89,7 +89,7 @@ func (s Drain) Do(ctx context.Context, e remote.Env) error {
 		return err
 	}
 	if naked := named(pods, func(p kubeapi.Pod) bool { return p.Naked && !p.Ending }); naked != "" && !e.Drain.Force {
-		return fmt.Errorf("%w: no controller would recreate these pods: %s; move or delete them, or apply with --force-drain, which "+
+		return fmt.Errorf("%w: no controller would recreate these pods: %s; move or delete them, or use --force-drain, which "+
 			"deletes them", remote.ErrBlocked, naked)
 	}
 	if err := s.awaitSuccessors(e, pods, func(id model.HostID) (bool, error) { return c.NodeReady(ctx, string(id)) }); err != nil {
@@ -126,7 +126,7 @@ func (s Drain) Do(ctx context.Context, e remote.Env) error {
 		return fmt.Errorf("%w: pods remaining: %s", remote.ErrNotYet, strings.Join(stay, ", "))
 	case !e.Drain.Force:
 		return fmt.Errorf("%w: drain timed out; pods remaining: %s; the node stays cordoned. "+
-			"Make room for them, or apply with a longer --drain-timeout, or with --force-drain, which proceeds without them", remote.ErrBlocked,
+			"Make room for them, or use a longer --drain-timeout, or --force-drain, which proceeds without them", remote.ErrBlocked,
 			strings.Join(stay, ", "))
 	}
 	e.Say("%s: drain timed out; proceeding without: %s", s.ID, strings.Join(stay, ", "))
