@@ -1,8 +1,8 @@
 # protected prints the packages that keep their versions, as patterns.
 protected() {
 	printf '%s\n' kubelet kubeadm kubectl 'kubernetes*' 'kube-*' cri-tools etcd 'etcd-*'
-	# An update could bring containerd 2 to a kubelet that cannot use it, or overwrite the binaries of the recipe containerd-2.
-	if { [ $runtime = containerd ] && older "$kubernetes" $CRI_V1; } || [ -e "${dir%/*}/containerd-2/go-back" ]; then echo 'containerd*'; fi
+	# An update could overwrite the binaries of the recipe containerd-2.
+	[ ! -e "${dir%/*}/containerd-2/go-back" ] || echo 'containerd*'
 	# dockershim and older releases of cri-dockerd ask for an API version that a current Docker rejects. An old Docker needs containerd 1.
 	[ $runtime != docker ] || printf '%s\n' 'docker*' 'moby-*' 'containerd*'
 }
@@ -16,16 +16,20 @@ installed() {
 	fi | sort
 }
 
+# stays_at_1 reports whether updates must not bring containerd 2. Only the recipe containerd-2 checks that a node can use it.
+stays_at_1() { [ $runtime = containerd ] && installed | grep -qE '^containerd[^ ]* ([0-9]+:)?1\.'; }
+
 # run_apt pins the protected packages for one command. Holds would outlast an interruption.
 run_apt() {
 	{
 		installed | only_protected | awk '{ printf "Package: %s\nPin: version %s\nPin-Priority: 32000\n\n", $1, $2 }'
+		! stays_at_1 || printf '%s\n' 'Package: containerd*' 'Pin: version /^([0-9]+:)?[2-9]\./' 'Pin-Priority: -1' ''
 		cat /etc/apt/preferences 2>/dev/null || true
 	} >"$work/preferences"
 	apt-get -q -o "Dir::Etc::Preferences=$work/preferences" -o "Dir::State::Lists=$work/lists" -o Dir::Cache::pkgcache= \
 		-o Dir::Cache::srcpkgcache= -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@"
 }
-run_yum() { "$manager" "--exclude=$(protected | paste -s -d ,)" "$@"; }
+run_yum() { "$manager" "--exclude=$({ protected; ! stays_at_1 || echo 'containerd*-2.*.*-*'; } | paste -s -d ,)" "$@"; }
 
 # count_updates sets $count. apt gets package lists of its own, so that a check leaves the host's as they are.
 count_updates() {

@@ -11,7 +11,7 @@ esac'
 checks 0
 exits 137 CUT='-y upgrade'
 exits 0
-has log 'dnf --exclude=kubelet,kubeadm,kubectl,kubernetes*,kube-*,cri-tools,etcd,etcd-* -y upgrade'
+has log 'dnf --exclude=kubelet,kubeadm,kubectl,kubernetes*,kube-*,cri-tools,etcd,etcd-*,containerd*-2.*.*-* -y upgrade'
 has var/lib/quorate/recipes/os-updates/before 'systemd 1'
 rm run/reboot-required
 checks 100
@@ -22,11 +22,13 @@ program bin/apt-get 'cp "${3#*=}" pins; echo "${SAYS:-Inst vim}"; case $* in *-y
 checks 1 SAYS='W: Failed to fetch x'
 exits 0
 has pins 'Pin: version 1.25.3'
-lacks pins containerd
+lacks pins containerd.io
+has pins 'Package: containerd*'
 [ ! -e run/reboot-required ] || fail "it asks for a needless reboot"
 write boot/vmlinuz-new kernel
-exits 0 KUBELET=1.21.2
-has pins containerd.io
+sed -i 's/containerd.io 1.7/containerd.io 2.1/' packages
+exits 0
+lacks pins containerd
 rm run/reboot-required
 exits 1 ALSO=s/1.25.3/1.26.0/; has out 'told to keep'
 write proc/1/cmdline kubelet --container-runtime-endpoint=unix:///var/run/cri-dockerd.sock
