@@ -113,20 +113,26 @@ func links(t Target, h Host) (out finding.List) {
 	return out
 }
 
-// execution checks that a new host may run the binaries in quorate's store.
+// execution checks that a host may run the binaries in quorate's store. An adopted one may be running them already, so it gets warnings.
 func execution(t Target, h Host, at layout.Layout) (out finding.List) {
-	if t.New && h.noexec != "" {
+	level := finding.Warning
+	if t.New {
+		level = finding.Error
+	} else if !t.GetsBinaries {
+		return nil
+	}
+	if h.noexec != "" {
 		// Unless another flag is set, mount ignores exec, and the bind mount inherits noexec.
 		fix := fmt.Sprintf("run `mkdir -p %[1]s`, `echo '%[1]s %[1]s none bind,exec,nosuid,nodev 0 0' >>/etc/fstab` and `mount %[1]s`",
 			at.Own.State)
 		if h.noexec == at.Own.State || h.noexec == at.Own.Store {
 			fix = "run `mount -o remount,bind,exec " + h.noexec + "`, and remove noexec from its line in /etc/fstab"
 		}
-		out.Addf(finding.Error, "noexec", fix, "%s is mounted with noexec, so the binaries in %s cannot run", h.noexec, at.Own.Store)
+		out.Addf(level, "noexec", fix, "%s is mounted with noexec, so the binaries in %s cannot run", h.noexec, at.Own.Store)
 	}
-	if t.New && h.fapolicyd {
+	if h.fapolicyd {
 		dirs := strings.Join([]string{at.Own.State, at.Own.BinDir, at.CNI.Bin, at.Containerd.State, at.Kubelet.Root}, " ")
-		out.Addf(finding.Error, "fapolicyd", "run `printf 'allow perm=any all : dir=%s/\\n' "+dirs+
+		out.Addf(level, "fapolicyd", "run `printf 'allow perm=any all : dir=%s/\\n' "+dirs+
 			" >/etc/fapolicyd/rules.d/80-quorate.rules` and `systemctl restart fapolicyd`",
 			"fapolicyd is enforcing, and none of its rules names %s, where quorate installs binaries", at.Own.State)
 	}

@@ -98,6 +98,7 @@ func (of Cluster) targets() (out []Target) {
 				c.ImageNFT, c.ImageVersion = of.ImageNFT, ob.Goal.Artifacts.Versions.Kubernetes
 			}
 		}
+		c.GetsBinaries = !own && len(to.Binaries) > 0
 		c.IPVS = c.Roles.Node() && c.New && file.Spec.Network.ProxyMode == "ipvs"
 		if c.VRRP || lb.OnEveryHost() && to.Node.ControlPlane {
 			c.EndpointPort = strconv.Itoa(port)

@@ -32,6 +32,7 @@ type Target struct {
 	ImageNFT               string   // the nft version in its kube-proxy image, if that was built locally
 	ImageVersion           string   // that image's Kubernetes version; "" if the host's nft is used
 	IPVS                   bool     // it is new, and its kube-proxy will use IPVS
+	GetsBinaries           bool     // it is adopted, and quorate installs binaries on it
 	Images                 string   // the container runtime's image directory; "" for the layout's default
 	Ports                  []string // the ports on which the cluster's components listen
 	StateDirs              []string // the StateDirectory of each unit that quorate writes
@@ -96,6 +97,8 @@ func Run(ctx context.Context, targets []Target, o Options) Report {
 		if r.Hosts[i].Reached && (t.New || !anyNew) {
 			found = slices.Concat(found, judge(t, r.Hosts[i], o.Layout), pods(t, r.Hosts[i].pods, o.Layout), duplicates(targets, r.Hosts, i),
 				plugin(t, r.Hosts[i], o.Plugin, newCluster))
+		} else if r.Hosts[i].Reached {
+			found = append(found, execution(t, r.Hosts[i], o.Layout)...)
 		}
 		for _, f := range found {
 			f.Host = string(t.ID)

@@ -46,6 +46,24 @@ func pair(t *testing.T, role model.Role, change map[string]string) Report {
 	return Run(t.Context(), []Target{fresh, there}, Options{Layout: layout.Systemd(), Measure: true})
 }
 
+// An adopted host gets quorate-lb when the cluster grows, and is otherwise not checked beside a new host.
+func TestAdoptedHostWithNoexec(t *testing.T) {
+	noexec := sound(1)
+	noexec["noexec"] = "/var"
+	for _, grows := range []bool{false, true} {
+		for _, getsBinaries := range []bool{false, true} {
+			r := Run(t.Context(), []Target{
+				{ID: "cp1", Host: machine("cp1", noexec), Address: "10.0.0.1", Roles: all, GetsBinaries: getsBinaries},
+				{ID: "cp2", Host: machine("cp2", sound(2)), Address: "10.0.0.2", Roles: all, New: grows},
+			}, Options{Layout: layout.Systemd()})
+			warns := len(r.Findings) == 1 && r.Findings[0].Check == "noexec" && !r.Findings[0].Blocks(nil)
+			if warns != getsBinaries || !warns && !r.OK() {
+				t.Errorf("grows: %t, gets binaries: %t; the findings are %+v", grows, getsBinaries, r.Findings)
+			}
+		}
+	}
+}
+
 func TestFindings(t *testing.T) {
 	if r := pair(t, all, nil); !r.OK() {
 		t.Fatalf("%+v", r.Findings)
