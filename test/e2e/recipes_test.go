@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -60,15 +61,15 @@ const ownPullSettings = `
   runtime_type = "io.containerd.runc.v2"
 `
 
-// localUpdates installs version 1 of three packages, and makes a repository with version 2 the only one.
+// localUpdates installs version 1 of three packages, and makes a repository with version 2 the only one. It also offers containerd 2.
 const localUpdates = `set -e
 mkdir -p /srv/updates/package/DEBIAN; cd /srv/updates; chmod -R 755 .
-for name in kubelet ordinary needs-kubelet; do
-	for version in 1 2; do
+for name in kubelet ordinary needs-kubelet containerd; do
+	for version in 1 2.0.0; do
 		printf 'Package: %s\nVersion: %s\nArchitecture: all\nMaintainer: test\nDescription: test\n' $name $version >package/DEBIAN/control
 		[ $name != needs-kubelet ] || echo "Depends: kubelet (>= $version)" >>package/DEBIAN/control
 		dpkg-deb --build package $name.deb
-		[ $version = 2 ] || dpkg -i $name.deb
+		[ $version != 1 ] || [ $name = containerd ] || dpkg -i $name.deb
 	done
 	cat package/DEBIAN/control >>Packages
 	printf 'Filename: ./%s.deb\nSize: %s\nSHA256: %s\n\n' $name $(wc -c <$name.deb) $(sha256sum $name.deb | cut -c 1-64) >>Packages
@@ -76,7 +77,7 @@ done
 rm -f /etc/apt/sources.list.d/*
 echo 'deb [trusted=yes] file:/srv/updates ./' >/etc/apt/sources.list`
 
-// testRollContainerd replaces Debian's containerd on a worker, installs updates there, and goes back to the old containerd.
+// testRollContainerd installs updates on a worker, replaces Debian's containerd there, and goes back to the old one.
 func testRollContainerd(t *testing.T, c *cluster) {
 	c.foreign(t, "registry.sh")
 	c.debian(t, "w1", "runc", "containerd", "containernetworking-plugins")
@@ -84,15 +85,18 @@ func testRollContainerd(t *testing.T, c *cluster) {
 	c.pipe(t, "w1", ownPullSettings, `cat >>/etc/containerd/config.toml; systemctl reset-failed; systemctl restart containerd`)
 	c.adopted(t, "", "cp1", "w1")
 	c.on(t, "w1", persistRoutes)
+	c.on(t, "w1", localUpdates)
+	c.runRecipe(t, "os-updates", "w1").want(t, 0)
+	testenv.Contains(t, c.on(t, "w1", `dpkg-query -W -f '${Package}=${Version},' kubelet needs-kubelet ordinary containerd`),
+		"containerd=1.6.", "kubelet=1,needs-kubelet=1,ordinary=2.0.0,")
+
 	c.followsUpgradeAdvice(t, "containerd-2")
-	testenv.Contains(t, c.on(t, "w1", `crictl version; crictl info; containerd config dump`), "2.2.", `"second"`, "puller")
+	testenv.Contains(t, c.on(t, "w1", `crictl version; crictl info; containerd config dump`), release.Recommended("containerd"),
+		`"second"`, "puller")
 	c.on(t, "w1", `crictl pull "mirrored.invalid/${1#*/}"`, pauseImage())
 	c.byHand(t, "rollout", "status", "deployment/web", "--timeout=180s")
 
-	c.on(t, "w1", localUpdates)
-	c.runRecipe(t, "os-updates", "w1").want(t, 0)
-	testenv.Contains(t, c.on(t, "w1", `dpkg-query -W -f '${Package}=${Version},' kubelet needs-kubelet ordinary`),
-		"kubelet=1,needs-kubelet=1,ordinary=2,")
+	c.runRecipe(t, "os-updates", "w1").want(t, 0).says(t, "nothing to do on w1")
 
 	c.on(t, "w1", `sh /var/lib/quorate/recipes/containerd-2/go-back`)
 	c.reboot(t, "w1")

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -136,7 +137,9 @@ func TestMake(t *testing.T) {
 		s.Encryption.Provider != "none" ||
 		!slices.Equal(s.CertSANs, []string{"k8s.example.com", "old.example.com", "203.0.113.7"}) ||
 		len(s.Adopted.Paths) != 1 || s.Adopted.Paths["etcdData"] != "/data/etcd" || len(s.Adopted.Ports) != 0 ||
-		!slices.Equal(s.Adopted.Hosts, []string{"cp1", "w1"}) || len(s.Artifacts.Versions) != 0 {
+		!slices.Equal(s.Adopted.Hosts, []string{"cp1", "w1"}) ||
+		!maps.Equal(s.Artifacts.Versions, map[string]string{"containerd": release.Recommended("containerd"),
+			"runc": release.Recommended("runc")}) {
 		t.Errorf("the file is\n%s", text)
 	}
 	if k := s.KubeletConfiguration; len(k) != 4 ||

@@ -70,6 +70,7 @@ func (m *maker) compose() error {
 	m.kubelets()
 	m.keys()
 	m.versions()
+	m.runtime()
 	m.recordDNS()
 	m.hosts()
 	return nil
@@ -190,6 +191,13 @@ func (m *maker) versions() {
 		s.RecordAdoptedEtcd(etcd)
 	case etcd != "" && (etcd != v.Etcd || release.TooNew(v.Kubernetes)): // a later quorate may have another default
 		m.file.Spec.Artifacts.Versions = map[string]string{"etcd": etcd}
+	}
+}
+
+// runtime names a maintained containerd and runc for new nodes, because the defaults of a minor version never change.
+func (m *maker) runtime() {
+	for _, name := range []string{"containerd", "runc"} {
+		override(&m.file.Spec.Artifacts.Versions, name, release.Recommended(name), "")
 	}
 }
 

@@ -85,7 +85,7 @@ func TestEtcdUnit(t *testing.T) {
 		"etcdClientKey": "/tls/client-key.pem", "etcdData": "/srv/etcd"}
 	certs := map[string]string{"/tls/cp1.pem": "/tls/cp1-key.pem", "/tls/cp2.pem": "/tls/cp2-key.pem", "/tls/peer.pem": "/tls/peer-key.pem"}
 	if !a.EtcdUnit || !maps.Equal(a.Paths, paths) || !maps.Equal(a.Certificates, certs) || fmt.Sprint(a.Ports) != "map[etcdPeer:2390]" ||
-		len(a.Units) > 0 || s.Etcd.Topology != spec.TopologyStacked || s.Hosts[0].Has(spec.RoleEtcd) || len(s.Artifacts.Versions) > 0 {
+		len(a.Units) > 0 || s.Etcd.Topology != spec.TopologyStacked || s.Hosts[0].Has(spec.RoleEtcd) || s.Artifacts.Versions["etcd"] != "" {
 		t.Errorf("%+v\n%+v", s, a)
 	}
 	if file.Metadata.Name != "cluster-local" || len(s.CertSANs) > 0 {

@@ -41,7 +41,7 @@ func (o Operation) Plan(ctx context.Context) (*Roll, error) {
 	r.askHosts(ctx, &p)
 	r.schedule(&p, r.seen.Goal.Want)
 	if len(p.Stages) > 0 && r.Recipe.Name != "" {
-		p.Notes = append(p.Notes, "to go back, "+r.Recipe.GoBack)
+		p.Notes = append(p.Notes, r.Recipe.Notes(r.seen.Goal)...)
 	}
 	if p.Risk() != plan.Safe && r.Reboot != Always {
 		p.Notes = append(p.Notes, "the risks assume that each host goes down")

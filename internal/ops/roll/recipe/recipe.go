@@ -74,6 +74,15 @@ func Find(name string) (Recipe, bool) {
 	return Recipe{}, false
 }
 
+// Notes returns what the reader of a plan should know.
+func (r Recipe) Notes(g *goal.Goal) []string {
+	notes := []string{"to go back, " + r.GoBack}
+	if version := g.Artifacts.Versions.Get("containerd"); len(r.binaries) > 0 && release.Unmaintained("containerd", version) {
+		notes = append(notes, release.Advice("containerd", version))
+	}
+	return notes
+}
+
 // For returns the complete script for a host.
 func (r Recipe) For(g *goal.Goal, id model.HostID) string {
 	return r.assemble(g.LayoutOn(id), g.Artifacts.Versions.Kubernetes)
