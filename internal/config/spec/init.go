@@ -22,7 +22,7 @@ func Init(name string, hosts ...Host) []byte { return InitVersion(name, release.
 func InitVersion(name, version string, hosts ...Host) []byte {
 	version = "v" + strings.TrimPrefix(version, "v")
 	if version == "v"+release.Series(version) {
-		version = cmp.Or(release.Newest("kubernetes", version), version)
+		version = cmp.Or(release.NewestReleased("kubernetes", version), version)
 	}
 	set := release.Set(version)
 	if set == nil { // validation reports the version

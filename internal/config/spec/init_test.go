@@ -13,7 +13,7 @@ func TestInitWritesTheNewestPatches(t *testing.T) {
 			continue
 		}
 		c := mustParse(t, "cluster.yaml", InitVersion("prod", minor))
-		if got := c.Spec.Kubernetes.Version; got != release.Newest("kubernetes", minor) {
+		if got := c.Spec.Kubernetes.Version; got != release.NewestReleased("kubernetes", minor) {
 			t.Errorf("%s: the file has %s", minor, got)
 		}
 		for _, component := range []string{"etcd", "containerd", "runc"} {

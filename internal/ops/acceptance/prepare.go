@@ -43,7 +43,11 @@ func Cluster(file spec.Cluster) (*spec.Cluster, error) {
 func (t *Test) Prepare(ctx context.Context, want, adopted *spec.Cluster, from string) (err error) {
 	to := want.Spec.Kubernetes.Version
 	if adopted == nil {
-		from = cmp.Or(from, release.Newest("kubernetes", release.Since(release.Minor(to)-1).String()))
+		newest := release.Newest
+		if want.Spec.Artifacts.Source == "upstream" {
+			newest = release.NewestReleased
+		}
+		from = cmp.Or(from, newest("kubernetes", release.Since(release.Minor(to)-1).String()))
 		t.grown = *want
 		t.grown.Spec.Kubernetes.Version = "v" + strings.TrimPrefix(from, "v")
 		t.first = t.grown
