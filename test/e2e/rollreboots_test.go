@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/wait"
@@ -68,6 +69,47 @@ func (c *cluster) rollRebootsControlPlane(t *testing.T) {
 			seen.inOrder(t, "uncordon "+h, "reboot "+leader)
 		}
 	})
+}
+
+func withVIP(t *testing.T, c *cluster) { c.behindVIP(t, spec.BuiltinBalancer) }
+
+// testRollControlPlane reboots the control plane nodes in the middle of a CA rotation, while clients use a worker's load balancer and the
+// virtual IP. quorate is killed in each phase of the first node's turn.
+func testRollControlPlane(t *testing.T, c *cluster) {
+	run(t, c.dir, "rotate", "ca", "--yes", "-f", c.File).want(t, 0)
+	args := []string{"--role", "control-plane", "--reboot", "always", "--command", countRun + "sleep 3"}
+	boots := func(h string) string { return c.on(t, h, `journalctl --list-boots -q | wc -l`) }
+	outside, begun := c.usersOf(t, c.vip()+":8443", "api."+c.Name+".lab", "w1"), time.Now()
+	c.planned(t, func() {
+		for _, phase := range []string{"drain", "script", "reboot", "verify"} {
+			t.Setenv("XDG_STATE_HOME", t.TempDir())
+			r, first := c.beginTo(t, slices.Concat([]string{"roll"}, args)...), ""
+			if !r.until(func(ev engine.Event) bool { return ev.Kind == engine.StepRun && ev.Step.Kind == phase }) {
+				t.Fatalf("no step %s started: exit %d\n%s%s", phase, r.end(), timeline(r.seen), said(r))
+			}
+			switch first = string(r.seen[len(r.seen)-1].Step.Host); phase {
+			case "script":
+				c.awaitScript(t, "the script has started", first, "test -s /root/runs")
+			case "reboot":
+				c.awaitScript(t, "the control plane is stopping", first, "! systemctl is-active -q kube-scheduler")
+			}
+			r.kill()
+			r.end()
+			run(t, c.dir, "status", "-f", c.File).says(t, "a roll is unfinished")
+		}
+		c.roll(t, args...).want(t, 0)
+	})
+	for _, client := range outside.stop(begun) {
+		c.failedOver(t, "roll", client)
+	}
+	for _, h := range c.controlPlanes() {
+		if runs, boots := c.on(t, h, "cat /root/runs"), boots(h); runs != "x" || boots != "2" {
+			t.Errorf("%s ran the script %d times and booted %s times, want 1 and 2", h, len(runs), boots)
+		}
+	}
+	c.cordonedAre(t, "")
+	c.holder(t)
+	c.nothingToDo(t)
 }
 
 // budgetedService keeps one of its two pods available. They go on serving until kube-proxy has seen them terminate.

@@ -179,6 +179,7 @@ var scenarios = []scenario{
 	{"adopt-keepalived", inRelease, 150, hosts(2, 0), nil, testAdoptKeepalived, adoption},
 	{"adopt-kube-vip", inRelease, 600, hosts(3, 0), nil, testAdoptKubeVIP, adoption},
 	{"roll", inRelease, 300, hosts(1, 2).created(), nil, testRoll, rolling},
+	{"roll-control-plane", inRelease, 300, hosts(3, 1).then(withVIP).created(), nil, testRollControlPlane, rolling},
 	{"adopt-roll", inRelease, 360, hosts(3, 1).then(adoptedAndGrown), nil, testAdoptRoll, rolling},
 	{"roll-containerd", inRelease, 360, hosts(1, 1).on(upgradeFrom), nil, testRollContainerd, recipes},
 	{"adopt-debian-runtime", inRelease, 240, hosts(1, 1).on(upgradeFrom), nil, testAdoptDebianRuntime, adoption},
