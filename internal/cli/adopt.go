@@ -52,8 +52,8 @@ An unreachable host is listed in the file with what the other hosts know about i
 
 Control planes that run as hand-written systemd units are also recognized. Hosts can join and
 leave such a cluster, its certificates are renewed, and it can be upgraded; its flags cannot be
-changed through the file yet.`,
-		Example: `  quorate adopt --host root@10.0.0.11 --output cluster.yaml
+changed through the file.`,
+		Example: `  quorate adopt --host root@10.0.0.11 --accept-new --output cluster.yaml
   quorate adopt --host admin@10.0.0.11 --ssh-key ~/.ssh/prod --report report.txt --output cluster.yaml`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.run(cmd) },
@@ -210,7 +210,7 @@ func (o formOrFile) String() string {
 }
 
 // Type returns the name of the value in --help.
-func (formOrFile) Type() string { return "form" }
+func (formOrFile) Type() string { return "format" }
 
 // Set accepts an output format, or a path that contains a dot or a slash.
 func (o formOrFile) Set(s string) error {

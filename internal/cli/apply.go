@@ -60,8 +60,11 @@ func applyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "apply", Example: "  quorate apply -f prod.yaml\n  quorate apply -f prod.yaml --yes --probe",
 		Short: "Make the cluster match the file",
-		Long: `Show the plan, ask for confirmation and carry it out. Apply can be interrupted or killed
-at any time: the next apply continues from the current state.`,
+		Long: `Show the plan, ask for confirmation and carry it out. This is how you create a cluster, add or
+remove nodes, upgrade, renew certificates and repair hosts. Apply can be interrupted or killed
+at any time: the next apply continues from the current state.
+
+Exit codes: 0 nothing is left to do, 1 failed or waiting for unreachable hosts, 3 blocked or declined.`,
 		Args: cobra.NoArgs,
 	}
 	withSession(cmd, artifactNames, func(s *session, f form) error {

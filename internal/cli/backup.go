@@ -23,7 +23,7 @@ const (
 func backupCommand() *cobra.Command {
 	return group(&cobra.Command{
 		Use:   "backup",
-		Short: "Make, list, verify and restore the encrypted backups outside the cluster",
+		Short: "Make, list, verify and restore encrypted off-site backups",
 		Long: `Work with the backups that the hosts upload if the file has spec.keep.backup. List, verify
 and restore need only the location, read access to it, and the private key. To save a snapshot
 to a host or to this machine instead, run quorate etcd snapshot save.`,

@@ -22,7 +22,7 @@ version lacks, nodes that are too old, drains that would never finish, webhooks 
 closed, and calls to APIs that are being removed. Nothing is changed. Plan and apply run the
 same checks before an upgrade starts. If the cluster's version is no longer maintained and you
 name no newer one, it shows the route to the oldest maintained version.
-Exits with 0 if it finds nothing, otherwise with 1.`,
+Exits with 1 if it finds anything. Errors block the upgrade, but warnings do not.`,
 		Args: cobra.NoArgs,
 	}
 	cmd.Flags().StringVar(&to, "to", "", "the target Kubernetes version (default: the one in the file)")
@@ -48,6 +48,6 @@ Exits with 0 if it finds nothing, otherwise with 1.`,
 }
 
 func ignoreUpgradeFlag(cmd *cobra.Command, into *[]string) {
-	cmd.Flags().StringSliceVar(into, "ignore-upgrade-checks", nil, "upgrade checks whose failures to ignore: "+
-		"names from quorate doctor upgrade, or all")
+	cmd.Flags().StringSliceVar(into, "ignore-upgrade-checks", nil, "proceed even if these checks fail: any that "+
+		"quorate doctor upgrade names, or all")
 }

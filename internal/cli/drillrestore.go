@@ -24,7 +24,7 @@ func drillRestoreCommand() *cobra.Command {
 	var from string
 	cmd := &cobra.Command{Use: "restore [FILE | HOST:PATH]", Args: cobra.MaximumNArgs(1),
 		Short: "Rehearse a restore on this machine and report what would be lost",
-		Long: `Restore the newest snapshot on the hosts, the one you name, or a backup off the cluster into a
+		Long: `Restore the newest snapshot on the hosts, the one you name, or an off-site backup into a
 temporary etcd and API server on this machine. Read all objects back, including Secrets, and
 compare them with the cluster's. The cluster is only read.
 

@@ -33,7 +33,7 @@ func (f *form) flags(cmd *cobra.Command, note string) {
 func (f *form) String() string { return string(*f) }
 
 // Type returns the name of the value in --help.
-func (f *form) Type() string { return "form" }
+func (f *form) Type() string { return "format" }
 
 // Set accepts "text" or "json".
 func (f *form) Set(s string) error {

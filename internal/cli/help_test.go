@@ -24,7 +24,7 @@ func TestHelp(t *testing.T) {
 		if regexp.MustCompile(`(?i)^` + c.Name() + ` \w+s `).MatchString(c.Long) {
 			t.Errorf("%s: begin its help in the imperative", c.CommandPath())
 		}
-		if f := c.Flags().ShorthandLookup("o"); f != nil && f.Value.Type() != "form" {
+		if f := c.Flags().ShorthandLookup("o"); f != nil && f.Value.Type() != "format" {
 			t.Errorf("%s: -o is --%s", c.CommandPath(), f.Name)
 		}
 		for _, sub := range c.Commands() {

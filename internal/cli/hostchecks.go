@@ -28,6 +28,6 @@ Exits with 0 if it finds nothing, otherwise with 1.`,
 }
 
 func ignoreFlag(cmd *cobra.Command, into *[]string) {
-	cmd.Flags().StringSliceVar(into, "ignore-host-checks", nil, "checks of hosts whose failures to ignore: "+
-		"names from quorate doctor hosts; checkpoint, disk, files, runtime, swap or cgroup-driver from quorate doctor; or all")
+	cmd.Flags().StringSliceVar(into, "ignore-host-checks", nil, "proceed even if these checks fail: any that quorate doctor hosts "+
+		"names, pod-network, checkpoint, disk, files, runtime, swap, cgroup-driver, or all")
 }

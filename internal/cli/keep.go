@@ -20,8 +20,8 @@ func keepCommand() *cobra.Command {
 		Use: "keep", Example: "  quorate keep rules > quorate.rules.yaml\n  quorate keep dashboard > quorate.json",
 		Short: "Run a node's scheduled maintenance: certificates, backups and defragmentation",
 		Long: `Run the maintenance tasks that are due on this host, once. Apply installs a timer that runs
-this command on every node if the cluster file has spec.keep. Exits with 1 if a task could
-not be completed.`,
+this command if the cluster file has spec.keep, except on the workers of an adopted cluster.
+Exits with 1 if a task could not be completed.`,
 		Args: cobra.NoArgs,
 	}
 	prints := func(name, short, text string) *cobra.Command {

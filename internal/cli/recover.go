@@ -48,6 +48,8 @@ while etcd has quorum.` + restoreHelp,
 	cmd.Flags().StringVar(&r.request.Snapshot, "from-snapshot", "",
 		"a snapshot to use instead of a host's data: HOST:PATH, or a file on this machine")
 	r.flags(cmd)
+	cmd.Flags().Lookup("host").Usage = "the host on which etcd restarts (default: the one with the most recent data; with " +
+		"--from-snapshot, the snapshot's host or the first that responds)"
 	return cmd
 }
 
@@ -96,8 +98,8 @@ With --at, the snapshot is first rebuilt from the changes that the hosts have re
 
 func (r *recoveryCmd) flags(cmd *cobra.Command) {
 	r.target.flags(cmd)
-	cmd.Flags().StringVar(&r.request.Host, "host", "", "the host on which etcd restarts: from its own data (default: "+
-		"the host with the most recent data), or from the snapshot (default: the snapshot's host, or the first that responds)")
+	cmd.Flags().StringVar(&r.request.Host, "host", "",
+		"the host on which etcd restarts from the snapshot (default: the snapshot's host, or the first that responds)")
 	cmd.Flags().StringVar(&r.request.Keys, "keys", "",
 		"the archive with the snapshot's keys, for a restore onto new hosts (default: SNAPSHOT"+etcd.KeysSuffix+")")
 	cmd.Flags().BoolVar(&r.request.AcceptKeyMismatch, "accept-key-mismatch", false,

@@ -99,7 +99,14 @@ func isUsageError(err error) bool {
 // Command returns quorate's root command. Main runs it, and the man pages and shell completions are generated from it.
 func Command() *cobra.Command {
 	root := &cobra.Command{
-		Use: "quorate", Example: "  quorate init --name prod --control-plane 10.0.0.11,10.0.0.12,10.0.0.13 --worker 10.0.0.21\n  quorate apply",
+		Use: "quorate",
+		Example: `  # Check an existing cluster without changing it
+  quorate adopt --host root@10.0.0.11 --accept-new --output cluster.yaml
+  quorate status
+
+  # Create a new cluster
+  quorate init --name prod --control-plane 10.0.0.11,10.0.0.12,10.0.0.13 --worker 10.0.0.21
+  quorate apply`,
 		Short: "Highly available Kubernetes control planes on your own machines",
 		Long: `quorate creates, changes and repairs highly available Kubernetes control planes on your
 own machines, from one file and over SSH. Before it changes anything, it shows what will

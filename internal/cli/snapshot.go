@@ -39,10 +39,12 @@ on that host under ` + layout.Quorate().Snapshots + `, where the ten newest are 
 is streamed to a new file on this machine. Either way, its checksum and database are verified
 before the command succeeds.
 
-A snapshot alone cannot be used elsewhere, because its Secrets are encrypted. With --with-keys
-the cluster's keys are saved next to it (mode 0600, as SNAPSHOT` + etcd.KeysSuffix + `), together with
-the cluster file and the control plane's configuration files; otherwise quorate tells you where
-the keys are. Anyone who has both can read everything.`,
+A snapshot alone cannot rebuild a cluster. With --with-keys, the cluster's keys are saved next
+to it (mode 0600, as SNAPSHOT` + etcd.KeysSuffix + `), together with the cluster file and the control
+plane's configuration files; otherwise quorate tells you where the keys are.
+
+Protect both files. The snapshot holds every Secret, in plain text unless the cluster encrypts
+them at rest, which kubeadm does not do by default. The keys give full access to the cluster.`,
 		Example: `  quorate etcd snapshot save
   quorate etcd snapshot save --to prod-before-upgrade.db --with-keys`,
 		Args: cobra.NoArgs,
