@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -10,6 +11,9 @@ import (
 
 // literal keeps help text from being read as Markdown or HTML.
 var literal = strings.NewReplacer("<", "&lt;", "|", `\|`, "*", `\*`, "_", `\_`, `\`, `\\`).Replace
+
+// topicHeading matches the first line of a paragraph in a help topic, if indented prose follows it.
+var topicHeading = regexp.MustCompile(`\n\n(\S.*)\n(  \S)`)
 
 // addCommands adds a page for every command, and returns their navigation.
 func (s site) addCommands(root *cobra.Command) item {
@@ -24,7 +28,7 @@ func (s site) addCommand(cmd *cobra.Command) item {
 	entry := item{Text: cmd.Name(), Link: "/cli/" + strings.ReplaceAll(cmd.CommandPath(), " ", "-") + ".md", Collapsed: true}
 	if cmd.IsAdditionalHelpTopicCommand() {
 		entry.Text = "help " + cmd.Name()
-		s[entry.Link] = fmt.Sprintf("# quorate %s\n\n```\n%s\n```\n", entry.Text, cmd.Long)
+		s[entry.Link] = fmt.Sprintf("# quorate %s\n\n%s", entry.Text, topic(cmd.Long))
 		return entry
 	}
 	long := literal(cmd.Long)
@@ -50,6 +54,28 @@ func (s site) addCommand(cmd *cobra.Command) item {
 	}
 	s[entry.Link] = page
 	return entry
+}
+
+// topic converts a help topic to Markdown, so that its prose wraps on a narrow screen. Commands are indented by four spaces, and the text
+// below a heading by two.
+func topic(text string) string {
+	text = topicHeading.ReplaceAllString(text, "\n\n## $1\n$2")
+	var page strings.Builder
+	inCode := false
+	for line := range strings.Lines(text + "\n\n") {
+		isCommand := strings.HasPrefix(line, "    ")
+		switch {
+		case isCommand && !inCode:
+			page.WriteString("```sh\n")
+		case inCode && !isCommand:
+			page.WriteString("```\n")
+		}
+		if inCode = isCommand; !isCommand {
+			line = literal(line)
+		}
+		page.WriteString(strings.TrimLeft(line, " "))
+	}
+	return page.String()
 }
 
 // flagRows returns a table row for each flag, with the same type and default as in the help.

@@ -30,6 +30,15 @@ func TestSources(t *testing.T) {
 	}
 }
 
+func TestTopic(t *testing.T) {
+	const help = "Look first:\n    quorate status\n\nNo quorum\n  Use *one* host.\n    quorate a_b\n    quorate c\n  Then:\n    quorate d"
+	const want = "Look first:\n```sh\nquorate status\n```\n\n## No quorum\nUse \\*one\\* host.\n```sh\nquorate a_b\nquorate c\n```\n" +
+		"Then:\n```sh\nquorate d\n```\n\n"
+	if got := topic(help); got != want {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}
+
 func TestMissingAndUnlistedPages(t *testing.T) {
 	for index, want := range map[string]string{"[A](1.md) [B](2.md)": "docs/2.md", "": "docs/1.md is in no section"} {
 		_, err := site{}.addManual(fstest.MapFS{"docs/index.md": {Data: []byte("\n## All\n" + index)}, "docs/1.md": {Data: []byte("# A")}})
