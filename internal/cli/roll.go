@@ -38,7 +38,7 @@ func rollCommand() *cobra.Command {
 		Example: "  quorate roll --recipe os-updates\n  quorate roll --run ./patch.sh --reboot if-needed\n  quorate roll w1 w2 --reboot always",
 		Long: `Take control plane nodes one at a time, and then workers in batches. The roll stops at the
 first failure, and leaves that node cordoned. Repeat the command to resume, from any machine.
-With --dry-run, it exits with 2 if there is something to do.`,
+With --dry-run, it exits with 2 if there is something to do. This command is experimental.`,
 		Args: cobra.ArbitraryArgs,
 	}
 	f := cmd.Flags()
@@ -51,7 +51,7 @@ With --dry-run, it exits with 2 if there is something to do.`,
 	f.DurationVar(&o.drainTime, "drain-timeout", engine.DrainTime, "how long draining a host may take")
 	f.BoolVar(&o.forceDrain, "force-drain", false, "delete pods that no controller recreates, and proceed when the drain times out")
 	f.BoolVar(&o.AcceptOutage, "accept-outage", false, "allow stages that interrupt the API, etcd, or pods that no other node can run")
-	f.StringSliceVar(&o.IgnoreHostChecks, "ignore-host-checks", nil, "checks whose failures to ignore: pod-network")
+	f.StringSliceVar(&o.IgnoreHostChecks, "ignore-host-checks", nil, "continue although these checks fail: pod-network")
 	f.VisitAll(func(flag *pflag.Flag) { flag.Annotations = map[string][]string{repeated: nil} })
 	gateFlags(cmd, &o.Gate, "host")
 	f.BoolVar(&o.Retry, "retry", false, "run a script again where it failed or was cut short, and accept a changed one")

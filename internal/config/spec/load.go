@@ -32,7 +32,8 @@ func ReadFile(path string) ([]byte, error) {
 	data, err := localfile.Read(path, MaxFile)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return nil, fmt.Errorf("read cluster file: %w; create one with: quorate init -f %s", err, path)
+		return nil, fmt.Errorf("read cluster file: %w; name yours with -f; or write one with quorate adopt for an existing cluster, "+
+			"or with quorate init for a new one", err)
 	case errors.As(err, new(localfile.IrregularError)):
 		return nil, fmt.Errorf("read cluster file: %w; give its path, or pass the file on stdin with: -f -", err)
 	case err != nil:
