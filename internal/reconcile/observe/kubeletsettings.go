@@ -43,7 +43,8 @@ func (o *Observation) noteKubeletSettings(c *model.Cluster, g *goal.Goal) {
 	repairing := o.API.Err != nil || g.Recovery != nil || o.Recovering() // nothing may block that
 	tried := slices.ContainsFunc(nodes, func(id model.HostID) bool {
 		is := o.Facts[id].KubeletSettings
-		return is.Changed && !is.Unverified && len(due[id]) == 0 && works(id)
+		return is.Changed && !is.Unverified && len(due[id]) == 0 && works(id) &&
+			len(kubeletconfig.OfHost(g.File, string(id))) == 0 // its own settings may override the new ones
 	})
 	for _, id := range nodes {
 		is := o.Facts[id].KubeletSettings

@@ -78,6 +78,17 @@ func TestFailingKubeletKeepsSettingsFromOthers(t *testing.T) {
 	}
 }
 
+func TestFailingKubeletDoesNotBlockRepairs(t *testing.T) {
+	have, want := adoptedPair()
+	have.Edit("cp1", func(h *model.Host) { h.KubeletSettings.Due = model.SetOf("maxPods") })
+	have.Edit("w1", func(h *model.Host) {
+		h.KubeletSettings.Failing, h.Components[model.Kubelet].Running = true, model.Is("")
+	})
+	if p := plan.Make(have, want, step.Rules()); len(p.Blocked) > 0 || !strings.Contains(p.Text(), "start kubelet") {
+		t.Errorf("the kubelet is not started:\n%s", p.Text())
+	}
+}
+
 func TestFileIsStoredAfterTheSwitchToNFTables(t *testing.T) {
 	have, want := adoptedPair()
 	for _, id := range have.IDs() {

@@ -42,9 +42,10 @@ func (s ConfigureKubelet) Need(c model.Cluster) error {
 	case err != nil, h.KubeletSettings.Unverified:
 		return err
 	case h.KubeletSettings.Failing && !h.Runs(model.Kubelet):
-		return precond.Operator("its kubelet is not running, " + mayBeSettings + "start it, " + orRestore)
+		return plan.CauseError{Host: s.ID, What: "its kubelet is not running, " + mayBeSettings + "start it, " + orRestore}
 	case h.KubeletSettings.Failing && h.KubeletSettings.Due.IsEmpty():
-		return precond.Operator("its node is not Ready or its kubelet keeps exiting, " + mayBeSettings + "repair the node, " + orRestore)
+		return plan.CauseError{Host: s.ID,
+			What: "its node is not Ready or its kubelet keeps exiting, " + mayBeSettings + "repair the node, " + orRestore}
 	case h.Marked.Is(false):
 		return errors.New("it does not have the cluster marker file yet")
 	case !h.Runs(model.Kubelet):
@@ -89,8 +90,8 @@ func SettingsFirst(rule plan.Rule) plan.Rule {
 			return steps
 		}
 		first := have.Hosts[next.ID]
-		proceeds := first.Up() && first.LeftOut == "" && (first.Runs(model.Kubelet) || first.KubeletSettings.Unverified) ||
-			first.KubeletSettings.Failing
+		is := first.KubeletSettings
+		proceeds := first.Up() && first.LeftOut == "" && (is.Unverified || first.Runs(model.Kubelet) && !(is.Failing && is.Due.IsEmpty()))
 		for i, s := range steps {
 			r, is := s.(Step)
 			if !is || !slices.Contains(r.Set, model.Kubelet) {
