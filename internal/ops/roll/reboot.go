@@ -23,6 +23,8 @@ var rebootText string
 // rebootRefused is an exit status of reboot.sh. Any other failure may be due to the shutdown itself.
 const rebootRefused = 90
 
+var errStillUp = errors.New("it has not shut down yet")
+
 var stopOrder = []model.Component{model.Scheduler, model.ControllerManager, model.APIServer, model.Etcd, model.Balancer}
 
 func rebootScript(at layout.Layout, kubeVIP, gated bool) string {
@@ -63,11 +65,13 @@ func (r *Roll) reboot(ctx context.Context, id model.HostID, boot string, waiting
 	err := poll(ctx, r.BootTimeout, waiting, func() error {
 		is, err := r.stateOf(ctx, id)
 		if err == nil && is.boot == boot {
-			return errors.Join(errors.New("it has not shut down"), failed)
+			return errStillUp
 		}
 		return err
 	})
-	if err != nil {
+	if errors.Is(err, errStillUp) { // only now is it known that the shutdown did not cause that failure
+		return errors.Join(fmt.Errorf("did not shut down within %s", seconds.Seconds(r.BootTimeout)), failed)
+	} else if err != nil {
 		return fmt.Errorf("did not come back within %s: %w", seconds.Seconds(r.BootTimeout), err)
 	}
 	if r.gated(id) && len(pods) > 0 { // an API server listens some seconds before it is ready

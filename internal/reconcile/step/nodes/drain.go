@@ -158,7 +158,7 @@ func (s Drain) awaitSuccessors(e remote.Env, pods []kubeapi.Pod, ready func(mode
 	case time.Now().Before(e.Drain.Until):
 		return fmt.Errorf("%w: %s", remote.ErrNotYet, why)
 	case !e.Drain.Force:
-		return fmt.Errorf("%w: %s. Find the cause with quorate doctor and apply again, or apply with --force-drain, which evicts the pods "+
+		return fmt.Errorf("%w: %s. Find the cause with quorate doctor and try again, or use --force-drain, which evicts the pods "+
 			"anyway", remote.ErrBlocked, why)
 	}
 	return nil
