@@ -54,7 +54,8 @@ func testFarForgotten(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Kubernetes.Version, f.Spec.Upgrade.Through = newest, farStops
 		if dns != release.Set(upgradeTo)["coredns"] { // that version is already in the store
-			f.Spec.Artifacts.Versions = map[string]string{"coredns": dns + "-lab"}
+			delete(f.Spec.Artifacts.Versions, "etcd")
+			f.Spec.Artifacts.Versions["coredns"] = dns + "-lab"
 		}
 	})
 	for _, h := range []string{"cp1", "w1", "w2"} { // as doctor upgrade advises for cgroup v1

@@ -236,7 +236,7 @@ func testInstallerDedicated(t *testing.T, c *cluster) {
 		cert.NotBefore, cert.NotAfter = time.Now().AddDate(-1, 0, 0), time.Now().AddDate(0, 0, 5)
 	}
 	c.redate(t, "etcd2", []tls.Certificate{ca}, soon, "/etc/ssl/etcd/ssl")
-	c.edit(t, func(f *spec.Cluster) { f.Spec.Artifacts.Versions = map[string]string{"etcd": etcd} })
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Artifacts.Versions["etcd"] = etcd })
 	c.plan(t).want(t, 2).says(t, "member-etcd2.pem: expires in")
 	c.probed(t)
 	for _, h := range []string{"etcd1", "etcd2", "etcd3"} {

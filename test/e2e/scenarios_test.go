@@ -256,6 +256,7 @@ var scenarios = []scenario{
 	{"vm-adopt", inRelease, 900, hosts(1, 1, "--vm", vmsThatFit), nil, testMachinesAdopted, adoption},
 	{"vm-demo", inRelease, 1600, hosts(1, 0, "--vm", "1", "--packages", demoPackages), nil, testDemoInMachine, labs},
 	{"vm-acceptance", inRelease, 1800, hosts(3, 0, "--vm", "1").on(upgradeTo), nil, testAcceptanceMachine, accepting},
+	{"vm-acceptance-worker", inRelease, 1500, hosts(4, 0, "--vm", "1").on(upgradeTo), nil, testAcceptanceMachineWorker, accepting},
 	{"acceptance", inRelease, 540, hosts(3, 0).on(upgradeTo), nil, testAcceptance, accepting},
 	{"acceptance-adopt", inRelease, 900, hosts(3, 1).on(upgradeFrom), nil, testAcceptanceAdopted, accepting},
 	{"nginx-inspect", inRelease, 90, nginxTwoWorkers, nginxTwoWorkers, testInspect, nil},
