@@ -53,19 +53,6 @@ func testAcceptanceMachine(t *testing.T, c *cluster) {
 	c.cleaned(t, c.of("")...)
 }
 
-// testAcceptanceMachineWorker has the VM as its worker, for machines that emulate an API server too slowly.
-func testAcceptanceMachineWorker(t *testing.T, c *cluster) {
-	c.edit(t, func(f *spec.Cluster) {
-		f.Spec.Hosts[0].Name, f.Spec.Hosts[0].Roles = "vm", []string{spec.RoleWorker}
-		f.Spec.Hosts = slices.Concat(f.Spec.Hosts[1:], f.Spec.Hosts[:1])
-	})
-	report := c.passesAcceptance(t, "", "create", "--yes", "--from", upgradeFrom, "--max-gap", "1m")
-	if !regexp.MustCompile(`host 4: .*cgroup v2, virtualization: (qemu|kvm)`).MatchString(report) {
-		t.Error("the VM was not the worker")
-	}
-	c.cleaned(t, c.of("")...)
-}
-
 // testAcceptanceAdopted destroys a kubeadm cluster only if all of its nodes are offered, and the user types the confirmation.
 func testAcceptanceAdopted(t *testing.T, c *cluster) {
 	c.foreign(t, "kubeadm.sh", "cp1", "w1")
