@@ -32,6 +32,7 @@ build: ## build bin/quorate and bin/quorate-lb
 
 artifacts: build ## fetch Kubernetes, etcd and the rest: prebuilt if available, otherwise built from Go modules (once)
 	@$(QUORATE) artifacts build --kubernetes-version quickest --test-image --skip-metrics-server >/dev/null
+	@go run ./hack/testbinaries
 
 image: build ## build the lab hosts' file system (2 minutes the first time, then cached)
 	@hack/image.sh $(QUORATE)

@@ -20,10 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"quorate.dev/quorate/internal/artifact"
-	"quorate.dev/quorate/internal/config/release"
-	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/lab"
-	"quorate.dev/quorate/internal/util/testenv"
 )
 
 var (
@@ -76,16 +73,6 @@ func fetchArtifacts(t *testing.T) {
 	if images, err = onHosts(files[len(files)-1]); err != nil {
 		t.Fatal(err)
 	}
-	fetchRuntime(t)
-}
-
-// fetchRuntime fetches the containerd and runc that adopt names for new nodes, so that no apply has to build them within its time limit.
-func fetchRuntime(t *testing.T) {
-	versions := testenv.Must(artifact.Resolve(upgradeTo,
-		map[string]string{"containerd": release.Recommended("containerd"), "runc": release.Recommended("runc")}))
-	source := testenv.Must(artifact.NewSource("auto", testenv.Must(artifact.OpenStore("")), artifact.Trust{}, ""))
-	_, err := source.Fetch(t.Context(), versions, spec.AMD64, []string{"containerd", "containerd-shim-runc-v2", "ctr", "runc"}, nil)
-	testenv.Check(t, err)
 }
 
 // alone takes a file lock, so that a second suite with the same lab names waits.
