@@ -68,7 +68,7 @@ func TestFailingKubeletKeepsSettingsFromOthers(t *testing.T) {
 	have.Edit("w1", func(h *model.Host) { h.KubeletSettings.Due = model.SetOf("maxPods") })
 	have.Edit("cp1", func(h *model.Host) { h.KubeletSettings.Failing = true })
 	text := plan.Make(have, want, step.Rules()).Text()
-	if !strings.Contains(text, "no other kubelet gets them") || strings.Contains(text, "maxPods") {
+	if !strings.Contains(text, "no other running kubelet gets them") || strings.Contains(text, "maxPods") {
 		t.Errorf("the change goes on:\n%s", text)
 	}
 	have.Edit("cp1", func(h *model.Host) { h.KubeletSettings.Due = model.SetOf("corrected") })

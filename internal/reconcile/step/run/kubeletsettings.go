@@ -22,7 +22,8 @@ import (
 // nothing else, so that restoring the old settings is enough to undo it.
 type ConfigureKubelet struct {
 	precond.Host
-	due model.Set[string]
+	due       model.Set[string]
+	upgrading bool // some kubelet is to change its minor version
 }
 
 func (s ConfigureKubelet) About() plan.About {
@@ -31,10 +32,17 @@ func (s ConfigureKubelet) About() plan.About {
 		Seconds: Downtime(model.Kubelet), Exclusive: "change of kubelet settings"}
 }
 
-const mayBeSettings = "and new settings may be the cause, so no other kubelet gets them; "
-
-var orRestore = "or correct the cluster file and, if the kubelet does not stay up, restore its files from the backup in " +
-	layout.Kubeadm().Own.Kept + " on the host; then apply again"
+// failing returns the error for a kubelet that new settings may have broken. Repairs go on without it. An upgrade does not start, because
+// it would drain nodes whose kubelets are held back.
+func (s ConfigureKubelet) failing(symptom, fix string) error {
+	what := symptom + ", and new settings may be the cause, so no other running kubelet gets them; " + fix +
+		", or correct the cluster file and, if the kubelet does not stay up, restore its files from the backup in " +
+		layout.Kubeadm().Own.Kept + " on the host; then apply again"
+	if s.upgrading {
+		return precond.Operator(what)
+	}
+	return plan.CauseError{Host: s.ID, What: what}
+}
 
 func (s ConfigureKubelet) Need(c model.Cluster) error {
 	h := c.Hosts[s.ID]
@@ -42,10 +50,9 @@ func (s ConfigureKubelet) Need(c model.Cluster) error {
 	case err != nil, h.KubeletSettings.Unverified:
 		return err
 	case h.KubeletSettings.Failing && !h.Runs(model.Kubelet):
-		return plan.CauseError{Host: s.ID, What: "its kubelet is not running, " + mayBeSettings + "start it, " + orRestore}
+		return s.failing("its kubelet is not running", "start it")
 	case h.KubeletSettings.Failing && h.KubeletSettings.Due.IsEmpty():
-		return plan.CauseError{Host: s.ID,
-			What: "its node is not Ready or its kubelet keeps exiting, " + mayBeSettings + "repair the node, " + orRestore}
+		return s.failing("its node is not Ready or its kubelet keeps exiting", "repair the node")
 	case h.Marked.Is(false):
 		return errors.New("it does not have the cluster marker file yet")
 	case !h.Runs(model.Kubelet):
@@ -90,8 +97,9 @@ func SettingsFirst(rule plan.Rule) plan.Rule {
 			return steps
 		}
 		first := have.Hosts[next.ID]
-		is := first.KubeletSettings
-		proceeds := first.Up() && first.LeftOut == "" && (is.Unverified || first.Runs(model.Kubelet) && !(is.Failing && is.Due.IsEmpty()))
+		settings := first.KubeletSettings
+		proceeds := first.Up() && first.LeftOut == "" &&
+			(settings.Unverified || first.Runs(model.Kubelet) && !(settings.Failing && settings.Due.IsEmpty()))
 		for i, s := range steps {
 			r, is := s.(Step)
 			if !is || !slices.Contains(r.Set, model.Kubelet) {
@@ -133,9 +141,12 @@ func nextToConfigure(have, want model.Cluster) (next ConfigureKubelet, found boo
 			rank = 6
 		}
 		if !found || rank < best {
-			next, found, best = ConfigureKubelet{precond.HostOf(want, id), h.KubeletSettings.Due}, true, rank
+			next, found, best = ConfigureKubelet{Host: precond.HostOf(want, id), due: h.KubeletSettings.Due}, true, rank
 		}
 	}
+	next.upgrading = found && slices.ContainsFunc(want.IDs(), func(id model.HostID) bool {
+		return precond.ChangesMinor(have.At(id), want.At(id), model.Kubelet)
+	})
 	return next, found
 }
 
