@@ -11,6 +11,8 @@ type FixedClient struct {
 	Dropped bool   // Server is an endpoint in the last applied file, but not in the current one
 	Blocks  bool   // a plan must not remove what it needs; false for the clients of an endpoint at one node's address
 	Fix     string // how to point it elsewhere
+	// Separate means that it connects to a proxy or a second etcd, which keeps serving while the host's own components restart.
+	Separate bool
 }
 
 // FixedNeed is what a FixedClient needs from its hosts.
@@ -49,6 +51,25 @@ func (f FixedClient) ServedBy(providers []HostID) bool {
 	all := len(f.Hosts.List())
 	working := all - len(f.Hosts.Without(SetOf(providers...)).List())
 	return working > 0 && (f.Needs != MostHosts || 2*working > all)
+}
+
+// servedClients returns the clients that depend on particular hosts, and that work while these API servers are serving.
+func (c Cluster) servedClients(serving []HostID) (served []FixedClient) {
+	for _, client := range c.Fixed {
+		providers := c.Providers(client.Needs)
+		if client.Separate {
+			providers = slices.DeleteFunc(client.Hosts.List(), func(id HostID) bool { return !c.At(id).Up() })
+		}
+		if client.ServedBy(providers) {
+			served = append(served, client)
+		}
+	}
+
+	if c.KubeVIP.Address != "" && len(c.Announcing(serving)) > 0 {
+		served = append(served, FixedClient{Name: "clients of " + c.KubeVIP.Address, Server: c.KubeVIP.Address, Needs: AnyNode,
+			Fix: "make sure that kube-vip works on the other control plane nodes"})
+	}
+	return served
 }
 
 // Problem describes the addresses that the client depends on.

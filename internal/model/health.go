@@ -9,6 +9,8 @@ type Health struct {
 	API      bool     // at least one API server responds
 	Stranded []HostID // workers with no route to an API server
 	Fatal    []HostID // single points of failure for etcd, the API, or a worker's route to it
+	// Clients are the fixed clients, and the clients of kube-vip's address, that reach their server.
+	Clients []FixedClient
 }
 
 // part is a critical host's contribution to the cluster's health.
@@ -142,7 +144,7 @@ func (c Cluster) Strands(id HostID, serving []HostID) bool {
 func (c Cluster) Health() Health {
 	parts := c.parts()
 	up := c.serving(parts, "")
-	h := Health{Etcd: quorum(parts, ""), API: len(up) > 0}
+	h := Health{Etcd: quorum(parts, ""), API: len(up) > 0, Clients: c.servedClients(up)}
 	shared := map[Route]bool{} // the routes of nodes that are not stranded; most use the same one
 	lone := map[HostID]Route{} // the routes of those that are critical hosts themselves
 	for id, w := range c.Hosts {

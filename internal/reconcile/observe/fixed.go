@@ -44,7 +44,9 @@ func (o *Observation) fixedClients(g *goal.Goal, c *model.Cluster) {
 	s := g.File.Spec
 	if id := o.controlPlaneAt(g, s.ControlPlaneEndpoint); id != "" && s.LoadBalancer.Kind == spec.ExternalBalancer {
 		c.Fixed = append(c.Fixed, model.FixedClient{Name: "clients of the endpoint " + s.ControlPlaneEndpoint,
-			Server: s.ControlPlaneEndpoint, Hosts: model.SetOf(id)})
+			Server: s.ControlPlaneEndpoint, Hosts: model.SetOf(id),
+			Separate: !strings.HasSuffix(s.ControlPlaneEndpoint, ":"+g.Layout.APIServer.Port),
+			Fix:      "move them to a highly available endpoint (controlPlaneEndpoint and loadBalancer)"})
 	}
 	c.Fixed = slices.Concat(c.Fixed, o.virtualIPHolders(g), o.workerProxies(g), o.etcdOverrides(g), o.etcdClients(g))
 	if err := cmp.Or(o.API.Err, o.API.Workloads.Err); err != nil && c.Bootstrapped() {

@@ -29,7 +29,7 @@ func (o *Observation) virtualIPHolders(g *goal.Goal) []model.FixedClient {
 	var holders model.HostSet
 	held := false
 	for id, f := range o.Facts {
-		if f.Keepalived && o.isControlPlane(g, id) && slices.ContainsFunc(f.Listeners, func(l inspect.Listener) bool { return l.Port == port }) {
+		if f.Keepalived && o.isControlPlane(g, id) && o.ListensForEndpoint(g, id) {
 			holders, held = holders.With(id), held || slices.ContainsFunc(virtual, f.Has)
 		}
 	}
@@ -37,7 +37,15 @@ func (o *Observation) virtualIPHolders(g *goal.Goal) []model.FixedClient {
 		return nil
 	}
 	return []model.FixedClient{{Name: "clients of the endpoint " + endpoint, Server: endpoint, Hosts: holders, Needs: model.AnyNode,
-		Blocks: true, Fix: addFirst + "set up Keepalived, and any proxy behind its address, on the other control plane nodes"}}
+		Blocks: true, Separate: port != g.Layout.APIServer.Port,
+		Fix: addFirst + "set up Keepalived, and any proxy behind its address, on the other control plane nodes"}}
+}
+
+// ListensForEndpoint reports whether a host listens on the port of an endpoint whose load balancer quorate does not manage.
+func (o *Observation) ListensForEndpoint(g *goal.Goal, id model.HostID) bool {
+	_, port, _ := net.SplitHostPort(g.File.Spec.ControlPlaneEndpoint)
+	listens := slices.ContainsFunc(o.Facts[id].Listeners, func(l inspect.Listener) bool { return l.Port == port })
+	return listens && g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer
 }
 
 // workerProxies returns the static pods that serve the endpoint to their own node from a list of API servers in their arguments.

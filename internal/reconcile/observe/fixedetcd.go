@@ -19,7 +19,7 @@ func (o *Observation) etcdOverrides(g *goal.Goal) (clients []model.FixedClient) 
 		urls := lists.Without(o.Facts[id].EtcdOverrides, o.Facts[id].EtcdServers)
 		if hosts := o.HostsAt(g, urls); o.isControlPlane(g, id) && slices.ContainsFunc(hosts.List(), o.isMember) {
 			clients = lists.Add(clients, model.FixedClient{Name: "the resources in --etcd-servers-overrides", Hosts: hosts,
-				Server: strings.Join(lists.Set(urls), ", "), Needs: model.MostHosts, Blocks: true,
+				Server: strings.Join(lists.Set(urls), ", "), Needs: model.MostHosts, Blocks: true, Separate: true,
 				Fix: "move that cluster's members and update the flag; or, if it holds only Events, apply etcd-servers-overrides: [] in " +
 					"spec.components.kube-apiserver.extraArgs"})
 		}

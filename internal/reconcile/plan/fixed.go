@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // stillUsed refuses to remove an endpoint that a fixed client uses, or the hosts that it cannot do without. A host that is not known to
@@ -32,4 +33,33 @@ func stillUsed(have, want model.Cluster) (refused []Refused) {
 		refused = append(refused, Refused{about, OperatorError{fmt.Errorf("%s; first %s", client.Problem(), client.Fix)}})
 	}
 	return refused
+}
+
+// FixedClientAdvice says, for each fixed client that a stage interrupts, how to avoid that outage.
+func (p Plan) FixedClientAdvice() (advice []string) {
+	before := p.Have
+	for _, st := range p.Stages {
+		for _, client := range interrupted(before, st) {
+			advice = lists.Add(advice, fmt.Sprintf("to avoid the outage for %s, %s", client.Name, client.Fix))
+		}
+		before = st.After
+	}
+	return advice
+}
+
+// interrupted returns the fixed clients that lose their server during a stage, although the API keeps serving.
+func interrupted(before model.Cluster, st Stage) []model.FixedClient {
+	if st.Risk != Outage {
+		return nil
+	}
+
+	during := before.Clone()
+	for _, s := range st.Steps {
+		s.Interim(&during)
+	}
+	health := during.Health()
+	if !health.API {
+		return nil
+	}
+	return lists.Without(before.Health().Clients, health.Clients)
 }

@@ -15,7 +15,7 @@ type Risk uint8
 const (
 	Safe    Risk = iota // the cluster tolerates the same failures as before
 	Exposed             // the cluster works, but a host becomes a single point of failure
-	Outage              // etcd's quorum, the API, or a worker's route to the API is lost
+	Outage              // etcd's quorum, the API, or the route of a worker or a fixed client is lost
 )
 
 func (r Risk) String() string { return [...]string{"safe", "exposed", "outage"}[r] }
@@ -180,6 +180,11 @@ func (j *judge) compare(h model.Health, own map[model.HostID]bool, when string) 
 		})
 		if len(lost) > 0 {
 			says = append(says, fmt.Sprintf("OUTAGE: %s, %s cannot reach an API server", when, model.Join(lost, ", ")))
+		}
+		for _, client := range j.before.Clients {
+			if !slices.Contains(h.Clients, client) {
+				says = append(says, fmt.Sprintf("OUTAGE: %s, %s will be cut off", when, client.Name))
+			}
 		}
 	}
 	if len(says) > 0 {
