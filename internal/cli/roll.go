@@ -51,7 +51,7 @@ With --dry-run, it exits with 2 if there is something to do. This command is exp
 	f.DurationVar(&o.drainTime, "drain-timeout", engine.DrainTime, "how long draining a host may take")
 	f.BoolVar(&o.forceDrain, "force-drain", false, "delete pods that no controller recreates, and proceed when the drain times out")
 	f.BoolVar(&o.AcceptOutage, "accept-outage", false, "allow stages that interrupt the API, etcd, or pods that no other node can run")
-	f.StringSliceVar(&o.IgnoreHostChecks, "ignore-host-checks", nil, "continue even if these checks fail: pod-network")
+	f.StringSliceVar(&o.IgnoreHostChecks, "ignore-host-checks", nil, "continue even if these checks fail: "+runningHostChecks)
 	f.VisitAll(func(flag *pflag.Flag) { flag.Annotations = map[string][]string{repeated: nil} })
 	gateFlags(cmd, &o.Gate, "host")
 	f.BoolVar(&o.Retry, "retry", false, "run a script again where it failed or was cut short, and accept a changed one")

@@ -77,6 +77,7 @@ var checks = []struct {
 	{"slow-disk", (*Seen).slowDisks, "disk"},
 	{"etcd", (*Seen).etcd, "moved disk slow-disk"},
 	{"etcd-data", (*Seen).damagedData, ""},
+	{"force-new-cluster", onHosts((*Seen).forcesNewCluster), ""},
 	{"manifest", (*Seen).secondManifests, ""},
 	{"service", (*Seen).services, "swap cgroup-driver node-files files moved manifest etcd-data " +
 		"clock disk certificates runtime token kubelet-certificate slow-disk etcd settings service"},

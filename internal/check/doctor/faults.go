@@ -32,6 +32,7 @@ type fault struct {
 	fails        func(planned) bool // whether a step on the host would fail, or stop something that cannot start again
 	noPods       bool               // the node cannot run new pods
 	inRuntime    bool               // a plan that restarts the container runtime may repair it
+	losesData    bool               // it refuses even a step that may repair it
 }
 
 // onHosts returns the check that reports one kind of fault.

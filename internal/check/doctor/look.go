@@ -80,7 +80,7 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 		ask("disks and logs of "+string(id), func() error {
 			at := ob.Goal.LayoutOn(id)
 			script := host.Script{What: "collect diagnostics",
-				Text: at.Script(service.LogsScript + faultsText + checkpointText + forwardText + lookText)}
+				Text: at.Script(service.LogsScript + faultsText + checkpointText + forceNewText + forwardText + lookText)}
 			for _, v := range s.down(id) {
 				script.Args = append(script.Args, at.Unit(v))
 			}

@@ -9,6 +9,6 @@ import (
 )
 
 func TestShellcheck(t *testing.T) {
-	shelltest.Check(t, layout.Systemd().Script(service.LogsScript+faultsText+checkpointText+forwardText+lookText),
+	shelltest.Check(t, layout.Systemd().Script(service.LogsScript+faultsText+checkpointText+forceNewText+forwardText+lookText),
 		layout.Systemd().Script(processesText))
 }

@@ -18,13 +18,13 @@ import (
 // the steps, and those that concern new pods are in AssessEvictions.
 var hostFaults = map[string]func(*Seen, model.HostID) []fault{
 	"disk": (*Seen).fullDisks, "runtime": (*Seen).unusableRuntime, "swap": (*Seen).swap, "cgroup-driver": (*Seen).cgroupDriver,
-	"files": (*Seen).kubeletFlags, "checkpoint": (*Seen).damagedCheckpoints,
+	"files": (*Seen).kubeletFlags, "checkpoint": (*Seen).damagedCheckpoints, "force-new-cluster": (*Seen).forcesNewCluster,
 }
 
 // planned is a step, with the state of its host.
 type planned struct {
 	plan.About
-	before, during, after model.Host
+	observed, before, during, after model.Host
 }
 
 // stepsOn returns the steps of a plan on one host.
@@ -35,7 +35,7 @@ func stepsOn(p plan.Plan, id model.HostID) (steps []planned) {
 			during, after := before.Only(id), before.Only(id)
 			s.Interim(&during)
 			s.Effect(&after)
-			steps = append(steps, planned{s.About(), before.Hosts[id], during.Hosts[id], after.Hosts[id]})
+			steps = append(steps, planned{s.About(), p.Have.Hosts[id], before.Hosts[id], during.Hosts[id], after.Hosts[id]})
 		}
 		before = st.After
 	}
@@ -43,7 +43,12 @@ func stepsOn(p plan.Plan, id model.HostID) (steps []planned) {
 }
 
 // starts reports whether the step starts or restarts a component.
-func (p planned) starts(v model.Component) bool { return p.after.Runs(v) && !p.during.Runs(v) }
+func (p planned) starts(v model.Component) bool {
+	if p.Reboots { // a script may have stopped it
+		return p.after.Runs(v) || p.after.Components[v].Disk.Not("")
+	}
+	return p.after.Runs(v) && !p.during.Runs(v)
+}
 
 func (p planned) restarts(v model.Component) bool { return p.starts(v) && p.before.Runs(v) }
 
@@ -65,6 +70,10 @@ func (p planned) anyPod(so func(model.Component) bool) bool {
 // kubelet, for one, frees space.
 func (p planned) writes(at layout.Layout) (dirs []string) {
 	switch {
+	case p.Reboots && p.restarts(model.Etcd): // elsewhere, a reboot may be what frees space, or repairs a read-only file system
+		return []string{at.Etcd.Data}
+	case p.Reboots:
+		return nil
 	case p.Kind == "binaries", p.Kind == "spares":
 		return []string{at.Own.State}
 	case p.Kind == "images" && p.before.Images.Known(): // a stopped runtime may well have them all
@@ -102,7 +111,7 @@ func Examine(ctx context.Context, ob *observe.Observation, hosts map[model.HostI
 	replies, running, errs := make([]host.Reply, len(ids)), make([]*processes, len(ids)), make([]error, len(ids))
 	host.Each(ids, func(i int, id model.HostID) {
 		script := host.Script{What: "check disks and the runtime",
-			Text: ob.Goal.LayoutOn(id).Script(faultsText + checkpointText + "frame_end\n")}
+			Text: ob.Goal.LayoutOn(id).Script(faultsText + checkpointText + forceNewText + "frame_end\n")}
 		adopted := ob.Have.Hosts[id].Origin.Found() || ob.Goal.Host(id).Services[model.Containerd].IsAdopted()
 		if replies[i], errs[i] = host.Inspect(ctx, hosts[id], script); errs[i] == nil && adopted {
 			running[i], errs[i] = s.queryProcesses(ctx, hosts[id], id)
@@ -138,14 +147,35 @@ func (s *Seen) lasting(p plan.Plan, id model.HostID, ignored []string) (faults [
 }
 
 // Refusals returns, for each fault, the first step of a plan that it would cause to fail.
-func (s *Seen) Refusals(p plan.Plan, ignored []string) (refused []plan.Refused) {
+func (s *Seen) Refusals(p plan.Plan, ignored []string) []plan.Refused {
+	refused, _ := s.failingSteps(p, ignored)
+	return refused
+}
+
+// Warnings returns the reboots that will be refused, unless their step repairs the fault first.
+func (s *Seen) Warnings(p plan.Plan, ignored []string) []plan.Refused {
+	_, warned := s.failingSteps(p, ignored)
+	return warned
+}
+
+func (s *Seen) failingSteps(p plan.Plan, ignored []string) (refused, warned []plan.Refused) {
 	for _, id := range s.LoggedIn() {
 		for _, f := range s.lasting(p, id, ignored) {
-			if step, fails := lists.Find(stepsOn(p, id), f.fails); fails {
-				err := fmt.Errorf("%s; %s (apply and rotate skip this check with --ignore-host-checks %s)", f.problem, f.fix, f.check)
-				refused = append(refused, plan.Refused{Step: step.About, Err: plan.OperatorError{Err: err}})
+			steps := stepsOn(p, id)
+			first, fails := lists.Find(steps, f.fails)
+			if !fails {
+				continue
+			}
+
+			err := fmt.Errorf("%s; %s (apply, roll and rotate skip this check with --ignore-host-checks %s)", f.problem, f.fix, f.check)
+			repair, mayRepair := lists.Find(steps, func(step planned) bool { return step.MayRepair })
+			switch {
+			case !mayRepair || f.losesData:
+				refused = append(refused, plan.Refused{Step: first.About, Err: plan.OperatorError{Err: err}})
+			case f.fails(repair):
+				warned = append(warned, plan.Refused{Step: repair.About, Err: err})
 			}
 		}
 	}
-	return refused
+	return refused, warned
 }

@@ -22,9 +22,12 @@ type SoleFlag struct {
 	Impact    string
 }
 
+// ForceNewCluster is the flag with which etcd is recovered manually.
+var ForceNewCluster = SoleFlag{model.Etcd, "force-new-cluster", true, "its next start would remove all other etcd members"}
+
 // SoleFlags are often left from a recovery, or from tuning a single control plane node.
 var SoleFlags = []SoleFlag{
-	{model.Etcd, "force-new-cluster", true, "its next start would remove all other etcd members"},
+	ForceNewCluster,
 	{model.ControllerManager, "leader-elect", false, "it would be active at the same time as another controller manager"},
 	{model.Scheduler, "leader-elect", false, "it would be active at the same time as another scheduler"},
 }

@@ -28,6 +28,15 @@ type About struct {
 	ChangesObjects bool `json:"-"`
 	// Limit is the timeout for the step's work.
 	Limit Limit `json:"-"`
+
+	Disturbance `json:"-"`
+}
+
+// Disturbance is what a step does to its host, as far as Interim and Effect cannot express it.
+type Disturbance struct {
+	Reboots    bool // everything that runs there has to start again
+	RunsScript bool // anything may be restarted
+	MayRepair  bool // the host's faults may be gone before they matter, so the step checks them itself
 }
 
 // Limit is a class of timeout for steps. The engine defines the durations.
@@ -39,6 +48,7 @@ const (
 	DownloadLimit       // for downloads of packages and binaries
 	DrainLimit          // for drains, whose timeout the operator sets
 	CopyLimit           // for steps that may copy etcd's data to another disk
+	TrialLimit          // for steps that try a change for some time, and may have to roll it back
 )
 
 // Key identifies a step among those of a plan.

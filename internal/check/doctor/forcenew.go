@@ -1,0 +1,48 @@
+package doctor
+
+import (
+	_ "embed"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+//go:embed forcenew.sh
+var forceNewText string
+
+// forcesNewCluster reports one of several etcd members that still has --force-new-cluster from a manual recovery.
+func (s *Seen) forcesNewCluster(id model.HostID) []fault {
+	found := strings.Fields(s.hosts[id].Text("force-new-cluster"))
+	if len(found) == 0 && !observe.ForceNewCluster.In(s.Facts[id].Services[model.Etcd].Argv) {
+		return nil
+	}
+	members := lists.Where(s.Have.IDs(), func(other model.HostID) bool {
+		h := s.Have.Hosts[other]
+		return h.Etcd.Member.Not(model.NoMember) || (!h.Etcd.Member.Known() && h.Roles.Has(model.EtcdHost))
+	})
+	if len(members) < 2 || !slices.Contains(members, id) {
+		return nil
+	}
+
+	fix := "make sure that its manifest, unit or start script no longer sets the flag, and only then restart etcd"
+	if files := lists.Without(found, []string{"process"}); len(files) > 0 {
+		fix = "remove the setting from " + strings.Join(files, ", ") + ", and only then restart etcd"
+	}
+	if !s.Have.Hosts[id].Components[model.Etcd].Pod {
+		fix += ", after reloading systemd"
+	}
+	return []fault{{problem: "etcd has --force-new-cluster; starting with it removes all other members, and can lose acknowledged writes",
+		fix: fix, losesData: true, fails: planned.mayStartEtcdAsItIs}}
+}
+
+// mayStartEtcdAsItIs reports whether the step may start etcd with its observed flags. quorate drops --force-new-cluster whenever it writes
+// a manifest or a unit of its own.
+func (p planned) mayStartEtcdAsItIs() bool {
+	was, will := p.observed.Components[model.Etcd], p.after.Components[model.Etcd]
+	adoptedUnit := p.observed.Origin.Found() && !will.Pod
+	rewritten := !adoptedUnit && !model.Same(was.Disk, will.Disk)
+	return p.RunsScript || (p.starts(model.Etcd) && !rewritten)
+}

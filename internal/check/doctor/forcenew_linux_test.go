@@ -1,0 +1,63 @@
+package doctor
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/reconcile/step/steptest"
+	"quorate.dev/quorate/internal/util/testenv"
+)
+
+func TestForceNewClusterInEverySpelling(t *testing.T) {
+	const standIns = "AT_MANIFESTS=$PWD; frame() { :; }; main_pid() { echo 0; }; timeout() { :; }; arguments() { :; }; flag_value() { :; }\n"
+	for text, want := range map[string]bool{
+		"    - --force-new-cluster\r\n    - --name=a\r\n":            true,
+		`["etcd", "--force-new-cluster"]`:                            true,
+		"ExecStart=etcd --force-new-cluster=true \\\n --name a":      true,
+		"ExecStart=etcd -force-new-cluster":                          true,
+		`ETCD_FORCE_NEW_CLUSTER="1"`:                                 true,
+		"force-new-cluster: true # once":                             true,
+		"- name: ETCD_FORCE_NEW_CLUSTER\n  value: 'True'":            true,
+		"- name: ETCD_FORCE_NEW_CLUSTER\n  value: 'false'":           false,
+		"    - --force-new-cluster=false\n    - --trusted-ca-file=a": false,
+		"#   - --force-new-cluster\n;ETCD_FORCE_NEW_CLUSTER=true":    false,
+		"ETCD_FORCE_NEW_CLUSTER=\nTZ=UTC":                            false,
+		"force-new-cluster: false":                                   false,
+	} {
+		cmd := exec.Command("sh", "-c", standIns+forceNewText)
+		cmd.Dir = t.TempDir()
+		testenv.WriteFile(t, filepath.Join(cmd.Dir, "etcd.yaml"), text, 0o600)
+		if got := strings.Contains(string(testenv.Output(t, cmd)), "etcd.yaml"); got != want {
+			t.Errorf("%q: got %t", text, got)
+		}
+	}
+}
+
+func TestEtcdIsNotRestartedWithForceNewCluster(t *testing.T) {
+	for _, c := range []struct {
+		members            string
+		rewritten, refused bool
+	}{
+		{members: "cp1 cp2 cp3", refused: true},
+		{members: "cp1 cp2 cp3", rewritten: true},
+		{members: "cp1"},
+	} {
+		have := steptest.Made(c.members, "w1")
+		have.Edit("cp1", func(h *model.Host) {
+			h.Components[model.Etcd].Running = model.Is(model.Older)
+			if c.rewritten {
+				h.Components[model.Etcd].Disk = model.Is(model.Older)
+			}
+		})
+		p := plan.Make(have, steptest.Want(c.members, "w1"), step.Rules())
+		refused := examined(have, "cp1", "force-new-cluster", "/etc/etcd.env").Refusals(p, nil)
+		if p.Empty() || (len(refused) > 0) != c.refused {
+			t.Errorf("%+v: refused %v of\n%s", c, refused, p.Text())
+		}
+	}
+}
