@@ -116,15 +116,27 @@ func (o Operation) Check(ctx context.Context, ob *observe.Observation, p plan.Pl
 // checkNodes checks the plan's steps against doctor's findings, its drains and its new hosts.
 func (c *Change) checkNodes(ctx context.Context) {
 	o, p := c.op, &c.plan
-	p.Blocked = append(p.Blocked, c.faults.Refusals(*p, o.IgnoreHostChecks)...)
 	p.Blocked = append(p.Blocked, stillRolling(c.Seen, *p)...)
-	p.Notes = append(p.Notes, c.faults.Unchecked()...)
-	if len(p.Blocked) == 0 && len(p.Stages) > 0 {
-		upgrade.PlannedDrains(ctx, c.Seen, p, o.sources(c.Seen), o.Engine.ForceDrain)
-		c.faults.AssessEvictions(ctx, p, func() (doctor.API, error) { return o.Engine.API(ctx, c.Seen) })
-	}
+	c.checkSteps(ctx)
 	r, warnings := o.Preflight(c.Seen).Before(ctx, p, o.IgnoreHostChecks, o.MeasureDisks)
 	c.Warnings, c.watchDNS = warnings, slices.ContainsFunc(r.Findings, func(f finding.Finding) bool { return f.Check == "resolv" })
+}
+
+// checkSteps checks what the plan's steps disturb on the cluster's existing hosts.
+func (c *Change) checkSteps(ctx context.Context) {
+	o, p := c.op, &c.plan
+	p.Blocked = append(p.Blocked, c.faults.Refusals(*p, o.IgnoreHostChecks)...)
+	p.Notes = append(p.Notes, c.faults.Unchecked()...)
+	for _, w := range c.faults.Warnings(*p, o.IgnoreHostChecks) {
+		p.Notes = append(p.Notes, fmt.Sprintf("%s is not rebooted as long as this holds: %v", w.Step.Host, w.Err))
+	}
+	if len(p.Blocked) > 0 || len(p.Stages) == 0 {
+		return
+	}
+
+	p.Notes = append(p.Notes, p.FixedClientAdvice()...)
+	upgrade.PlannedDrains(ctx, c.Seen, p, o.sources(c.Seen), o.Engine.ForceDrain)
+	c.faults.AssessEvictions(ctx, p, func() (doctor.API, error) { return o.Engine.API(ctx, c.Seen) })
 }
 
 // Recover plans a recovery of etcd, whose outage is always accepted. A restore onto new hosts also runs the preflight checks, and

@@ -88,7 +88,12 @@ func (r *Roll) change(ctx context.Context, st plan.Stage, id model.HostID) error
 	if err != nil {
 		return err
 	}
-	return r.report("reboot", "reboot", one(id), func(waiting func(error)) error { return r.reboot(ctx, id, is.boot, waiting) })
+	return r.report("reboot", "reboot", one(id), func(waiting func(error)) error {
+		if err := r.wouldComeBack(ctx, id); err != nil {
+			return err
+		}
+		return r.reboot(ctx, id, is.boot, waiting)
+	})
 }
 
 // vacate cordons and drains a node. If an earlier attempt has broken the only API server, the next one must be able to run without it.
@@ -135,23 +140,25 @@ func (r *Roll) recheck(ctx context.Context, st plan.Stage, id model.HostID) erro
 
 // awaitSafe waits briefly until the hosts of a stage may go down. Those that have begun may be broken themselves.
 func (r *Roll) awaitSafe(ctx context.Context, st plan.Stage, begun bool) error {
-	return r.observeUntil(ctx, settleTime, nil, func() error {
-		for _, id := range hostsOf(st) {
-			t, c := r.turn(id), r.seen.Have
-			err := t.othersServe(c)
-			if !begun {
-				err = cmp.Or(t.Need(c), r.seen.API.Err, lostWorker(r.Change.Plan().Have, c))
-			}
-			if now := plan.Alone(c, t); err == nil && now.Risk == plan.Outage &&
-				(st.Risk != plan.Outage || len(lists.Without(now.Reasons, st.Reasons)) > 0) {
-				err = fmt.Errorf("it is now riskier than the plan you approved (%s)", strings.Join(now.Reasons, "; "))
-			}
-			if err != nil {
-				return engine.BlockedError{Plan: plan.Plan{Have: c, Blocked: []plan.Refused{{Step: t.About(), Err: err}}}}
-			}
+	return r.observeUntil(ctx, settleTime, nil, func() error { return r.mayGoDown(st, begun) })
+}
+
+func (r *Roll) mayGoDown(st plan.Stage, begun bool) error {
+	for _, id := range hostsOf(st) {
+		t, c := r.turn(id), r.seen.Have
+		err := t.othersServe(c)
+		if !begun {
+			err = cmp.Or(t.Need(c), r.seen.API.Err, lostWorker(r.Change.Plan().Have, c))
 		}
-		return nil
-	})
+		if now := plan.Alone(c, t); err == nil && now.Risk == plan.Outage &&
+			(st.Risk != plan.Outage || len(lists.Without(now.Reasons, st.Reasons)) > 0) {
+			err = fmt.Errorf("it is now riskier than the plan you approved (%s)", strings.Join(now.Reasons, "; "))
+		}
+		if err != nil {
+			return engine.BlockedError{Plan: plan.Plan{Have: c, Blocked: []plan.Refused{{Step: t.About(), Err: err}}}}
+		}
+	}
+	return nil
 }
 
 // lostWorker returns an error if a worker that the plan counted on to take pods is no longer Ready.

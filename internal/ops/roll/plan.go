@@ -46,7 +46,7 @@ func (o Operation) Plan(ctx context.Context) (*Roll, error) {
 	if p.Risk() != plan.Safe && r.Reboot != Always {
 		p.Notes = append(p.Notes, "the risks assume that each host goes down")
 	}
-	r.Change = o.CheckDrains(ctx, r.uncordoned(), p)
+	r.Change = o.CheckRoll(ctx, r.uncordoned(), p)
 	return r, ctx.Err()
 }
 
@@ -117,8 +117,9 @@ func (r *Roll) askHosts(ctx context.Context, p *plan.Plan) {
 // schedule adds a stage for each batch. The hosts in progress come first, and later stages assume that they have recovered.
 func (r *Roll) schedule(p *plan.Plan, want model.Cluster) {
 	c := p.Have.Clone()
-	for id := range r.record.Current {
+	for id, before := range r.record.Current {
 		c.Edit(id, func(h *model.Host) { recovered(h, want.Hosts[id]) })
+		holdsAgain(&c, id, before)
 	}
 	for _, ids := range r.batches(c, want.Batch) {
 		st := plan.Alone(c, r.turn(ids[0])) // only workers share a stage, and no other host depends on them
@@ -154,6 +155,21 @@ func recovered(h *model.Host, want model.Host) {
 	if h.Roles.Has(model.ControlPlane) && !h.Ready.Is(true) {
 		h.Ready, h.EtcdVia, h.Components[model.APIServer].Running = model.Is(true), want.EtcdVia, model.Is(service.AsFound)
 	}
+}
+
+// holdsAgain counts a host among those that can hold the virtual IP of the operator's Keepalived or kube-vip, if it could before the roll.
+func holdsAgain(c *model.Cluster, id model.HostID, before observe.BeforeRoll) {
+	if slices.Contains(before.Working, kubeVIP) {
+		c.Edit(id, func(h *model.Host) { h.KubeVIP.Running = true })
+	}
+
+	could := slices.Contains(before.Working, ownKeepalived) && slices.Contains(before.Working, endpointListener)
+	c.Fixed = lists.Map(c.Fixed, func(client model.FixedClient) model.FixedClient {
+		if could && client.Needs == model.AnyNode {
+			client.Hosts = client.Hosts.With(id)
+		}
+		return client
+	})
 }
 
 // uncordoned returns the observation with the nodes in progress back in service, as they are before any later stage drains a node.
@@ -207,20 +223,24 @@ func (d drain) About() plan.About { return plan.About{Kind: "drain", Host: d.ID,
 type turn struct {
 	precond.Host
 	title, why string
+	disturbs   plan.Disturbance
 }
 
-func (o Operation) turn(id model.HostID) turn {
-	parts := []string{"", map[string]string{IfNeeded: "reboot if needed", Always: "reboot"}[o.Reboot], "verify"}
-	if o.hasScript() {
-		parts[0] = o.scriptTitle()
+func (r *Roll) turn(id model.HostID) turn {
+	parts := []string{"", map[string]string{IfNeeded: "reboot if needed", Always: "reboot"}[r.Reboot], "verify"}
+	if r.hasScript() {
+		parts[0] = r.scriptTitle()
 	}
-	return turn{Host: precond.On(id, &model.Host{}), title: strings.Join(lists.Without(parts, []string{""}), ", ")}
+
+	_, begun := r.record.Current[id]
+	disturbs := plan.Disturbance{Reboots: r.Reboot != Never, RunsScript: r.hasScript(), MayRepair: r.Script != "" || begun}
+	return turn{Host: precond.On(id, &model.Host{}), title: strings.Join(lists.Without(parts, []string{""}), ", "), disturbs: disturbs}
 }
 
 func (o Operation) scriptTitle() string { return "run " + cmp.Or(o.Recipe.Name, "the script") }
 
 func (t turn) About() plan.About {
-	return plan.About{Kind: "roll", Host: t.ID, Title: t.title, Why: t.why}
+	return plan.About{Kind: "roll", Host: t.ID, Title: t.title, Why: t.why, Disturbance: t.disturbs}
 }
 
 func (t turn) Need(c model.Cluster) error {

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/render/component"
@@ -42,6 +43,30 @@ func rebootScript(at layout.Layout, kubeVIP, gated bool) string {
 func (r *Roll) gated(id model.HostID) bool {
 	c := r.seen.Have
 	return c.Origins.Adopted() && c.Hosts[id].Roles.Has(model.ControlPlane) && len(lists.Without(c.Serving(), one(id))) > 0
+}
+
+// wouldComeBack examines a host again just before its reboot, if the plan has warned of it, or if others depend on it: the script may have
+// repaired a fault, or caused one.
+func (r *Roll) wouldComeBack(ctx context.Context, id model.HostID) error {
+	warned, critical := r.Change.WarnsOf(id), r.seen.Have.IsCritical(id)
+	if !warned && !critical {
+		return nil
+	}
+
+	r.examining.Lock()
+	defer r.examining.Unlock()
+	ob := r.seen // recheck has just refreshed it for a critical host
+	if !critical {
+		var err error
+		ob, err = r.Engine.Observe(ctx)
+		if err != nil {
+			return err
+		}
+	}
+
+	reboot := r.turn(id)
+	reboot.disturbs = plan.Disturbance{Reboots: true}
+	return r.CheckStep(ctx, ob, reboot)
 }
 
 // reboot moves a host's clients away, reboots it, and waits until it responds with another boot ID.
