@@ -193,6 +193,8 @@ type KubeletSettings struct {
 	Tried      bool        // another node works with the settings that are due
 	// Failing means that a change of settings is unfinished, and that this kubelet, which quorate has changed before, does not work.
 	Failing bool
+	// Harm is the reason why the kubelet must not get the settings that are due, or "".
+	Harm string
 }
 
 // LocalLBs are the components that can be a node-local load balancer.

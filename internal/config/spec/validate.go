@@ -45,6 +45,7 @@ func validate(r *report, c *Cluster) {
 	validateArtifacts(r, c.Spec.Artifacts, c.Spec.Network.HasPlugin())
 	validateFlags(r, c.Spec.Components)
 	validateConfigurations(r, c)
+	validateOwnKubelets(r, c)
 	if r.origins.Adopted() {
 		validateAdopted(r, c)
 	}

@@ -74,6 +74,8 @@ func (e *Engine) limit(a plan.About) time.Duration {
 		return downloadTime
 	case plan.CopyLimit:
 		return copyTime
+	case plan.TrialLimit:
+		return 2 * stepTime
 	case plan.DrainLimit:
 		return stepTime + e.DrainTime
 	}

@@ -53,10 +53,33 @@ func (o *Observation) noteKubeletSettings(c *model.Cluster, g *goal.Goal) {
 			shared := len(lists.Without(due[id], kubeletconfig.OfHost(g.File, string(id)))) == len(due[id])
 			c.Edit(id, func(h *model.Host) {
 				h.KubeletSettings = model.KubeletSettings{Due: model.SetOf(due[id]...), Unverified: is.Unverified, Tried: tried && shared,
-					Failing: failing}
+					Failing: failing, Harm: o.kubeletHarm(g, id)}
 			})
 		}
 	}
+}
+
+// kubeletHarm returns the reason why a running kubelet must not get the settings in the file, or "".
+func (o *Observation) kubeletHarm(g *goal.Goal, id model.HostID) string {
+	current := o.Facts[id].KubeletSettings
+	if len(current.Flags) == 0 {
+		return ""
+	}
+	if err := kubeletconfig.For(g.File, string(id), g.KubeletFields).Harm(current.Files, current.Flags); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// kubeletTrialNote says what new settings for adopted kubelets can cost.
+func (o *Observation) kubeletTrialNote() []string {
+	for _, h := range o.Have.Hosts {
+		if !h.KubeletSettings.Due.IsEmpty() {
+			return []string{"the kubelets restart without a drain, and stop pods that no longer fit their settings, regardless of " +
+				"PodDisruptionBudgets; the first adopted node on which that happens gets its old settings back, and apply stops"}
+		}
+	}
+	return nil
 }
 
 // kubeletSettingsDue returns the fields and flags that a kubelet lacks. Earlier releases accepted hosts[].kubelet for an adopted node and

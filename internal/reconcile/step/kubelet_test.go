@@ -104,3 +104,42 @@ func TestFileIsStoredAfterTheSwitchToNFTables(t *testing.T) {
 		t.Errorf("plan:\n%s", p.Text())
 	}
 }
+
+func TestHarmfulKubeletSettingBlocksThePlan(t *testing.T) {
+	have, want := adoptedPair()
+	have.Edit("cp1", func(h *model.Host) {
+		h.KubeletSettings = model.KubeletSettings{Due: model.SetOf("--pod-manifest-path"), Harm: "it stops the static pods"}
+	})
+	if p := plan.Make(have, want, step.Rules()); len(p.Blocked) == 0 || !strings.Contains(p.Text(), "it stops the static pods") {
+		t.Errorf("the plan is not blocked:\n%s", p.Text())
+	}
+}
+
+func TestKubeletSettingsWaitForTheOtherControlPlaneNodes(t *testing.T) {
+	have, want := steptest.Adopted(steptest.MadeBy(steptest.KubeadmOutside, "cp1 cp2 cp3", "w1"),
+		steptest.WantBy(steptest.KubeadmOutside, "cp1 cp2 cp3", "w1"))
+	have.Edit("cp2", func(h *model.Host) {
+		h.Marked = model.Is(true)
+		h.KubeletSettings.Due = model.SetOf("maxPods")
+	})
+	have.Edit("cp1", func(h *model.Host) {
+		h.Ready = model.Is(false)
+		h.Etcd.Healthy = model.Is(false)
+		h.Components[model.Etcd].Running = model.Is("")
+		h.Components[model.APIServer].Running = model.Is("")
+	})
+
+	p := plan.Make(have, want, step.Rules())
+	before := have
+	for _, st := range p.Stages {
+		for _, s := range st.Steps {
+			if s.About().Kind == "configure-kubelet" && len(before.Serving()) < 3 {
+				t.Errorf("cp2 is changed while cp1 is down:\n%s", p.Text())
+			}
+		}
+		before = st.After
+	}
+	if !p.Last().Hosts["cp2"].KubeletSettings.Due.IsEmpty() {
+		t.Errorf("cp2 is not changed after the repair:\n%s", p.Text())
+	}
+}

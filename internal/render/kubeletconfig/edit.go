@@ -32,6 +32,9 @@ func Merge(config []byte, fields map[string]any) ([]byte, error) {
 // Edit returns a kubelet's configuration file and drop-ins with the settings, and the flags to set. A flag that would override a changed
 // field is removed, and its value moves into that field.
 func (s Settings) Edit(files []edit.File, flags edit.Flags) ([]edit.File, map[string]spec.Values, error) {
+	if err := s.Harm(files, flags); err != nil {
+		return nil, nil, err
+	}
 	config, err := s.effective(files, flags)
 	if err != nil {
 		return nil, nil, err
@@ -40,9 +43,6 @@ func (s Settings) Edit(files []edit.File, flags edit.Flags) ([]edit.File, map[st
 	for _, name := range s.FieldsNotIn(config) {
 		if len(files) == 0 {
 			return nil, nil, errors.New("the kubelet has no configuration file: set its --config flag")
-		}
-		if name == "staticPodPath" {
-			return nil, nil, errors.New("another staticPodPath would stop the static pods: remove it from spec.kubeletConfiguration")
 		}
 		values := []any{s.Fields[name]}
 		for _, flag := range flags.Names() {

@@ -8,8 +8,8 @@ check_runtime() {
 	containerd)
 		find_containerd
 		! older "$("$binary" --version | number)" 1.4 || die "cgroup v2 needs containerd 1.4 or newer"
-		dump "$binary" "$config" | grep -q 'SystemdCgroup = true' ||
-			die "cgroup v2 needs the systemd cgroup driver; set SystemdCgroup = true in $config, and cgroupDriver: systemd for the kubelet"
+		dump "$binary" "$config" | grep -qi 'SystemdCgroup = true' ||
+			die "cgroup v2 needs the systemd cgroup driver; drain the node, set SystemdCgroup = true in $config and cgroupDriver: systemd in the kubelet's configuration file, and reboot"
 		;;
 	docker)
 		! older "$(docker info --format '{{.ServerVersion}}')" 20.10 || die "cgroup v2 needs Docker 20.10 or newer"

@@ -18,8 +18,8 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
 
-// ConfigureKubelet restarts an adopted kubelet with the settings in the cluster file. Its pods keep running. Unlike Step, it changes
-// nothing else, so that restoring the old settings is enough to undo it.
+// ConfigureKubelet restarts an adopted kubelet with the settings in the cluster file. Unlike Step, it changes nothing else,
+// so that restoring the old settings is enough to undo it.
 type ConfigureKubelet struct {
 	precond.Host
 	due       model.Set[string]
@@ -29,7 +29,7 @@ type ConfigureKubelet struct {
 func (s ConfigureKubelet) About() plan.About {
 	return plan.About{Kind: "configure-kubelet", Host: s.ID, Title: "restart kubelet with new settings",
 		Why:     cmp.Or(strings.Join(s.due.List(), ", "), "an earlier change is unfinished"),
-		Seconds: Downtime(model.Kubelet), Exclusive: "change of kubelet settings"}
+		Seconds: Downtime(model.Kubelet), Exclusive: "change of kubelet settings", Limit: plan.TrialLimit}
 }
 
 // failing returns the error for a kubelet that new settings may have broken. Repairs go on without it. An upgrade does not start, because
@@ -49,6 +49,8 @@ func (s ConfigureKubelet) Need(c model.Cluster) error {
 	switch err := s.Reach(c); {
 	case err != nil, h.KubeletSettings.Unverified:
 		return err
+	case h.KubeletSettings.Harm != "":
+		return precond.Operator(h.KubeletSettings.Harm)
 	case h.KubeletSettings.Failing && !h.Runs(model.Kubelet):
 		return s.failing("its kubelet is not running", "start it")
 	case h.KubeletSettings.Failing && h.KubeletSettings.Due.IsEmpty():
@@ -60,7 +62,35 @@ func (s ConfigureKubelet) Need(c model.Cluster) error {
 	case len(c.Serving()) == 0:
 		return precond.NoAPI(c, "")
 	}
+	return s.othersServe(c)
+}
+
+// othersServe keeps new settings, which can stop static pods, from a working control plane node while another one is down.
+func (s ConfigureKubelet) othersServe(c model.Cluster) error {
+	own := c.At(s.ID)
+	mayBeTheRepair := own.KubeletSettings.Failing || own.KubeletSettings.Unverified || controlPlaneDown(own)
+	if !c.IsCritical(s.ID) || mayBeTheRepair {
+		return nil
+	}
+
+	for _, id := range c.Critical() {
+		switch other := c.At(id); {
+		case !controlPlaneDown(other):
+		case !other.Up():
+			return fmt.Errorf("the other control plane nodes have to work first: %w", plan.Unreached(c, id))
+		default:
+			return plan.CauseError{Host: id, What: "its etcd member or API server is not known to work, so the kubelets of the other " +
+				"control plane nodes keep their settings; run `quorate doctor`"}
+		}
+	}
 	return nil
+}
+
+// controlPlaneDown reports whether a host that has joined the cluster has an etcd member or an API server that is not known to work.
+func controlPlaneDown(h *model.Host) bool {
+	etcdDown := h.Etcd.Member.Is(model.Voter) && !h.Etcd.Healthy.Is(true)
+	apiDown := h.Roles.Has(model.ControlPlane) && h.Node.Registered.Is(true) && !h.Ready.Is(true)
+	return etcdDown || apiDown
 }
 
 func (s ConfigureKubelet) Effect(c *model.Cluster) {
@@ -98,7 +128,7 @@ func SettingsFirst(rule plan.Rule) plan.Rule {
 		}
 		first := have.Hosts[next.ID]
 		settings := first.KubeletSettings
-		proceeds := first.Up() && first.LeftOut == "" &&
+		proceeds := first.Up() && first.LeftOut == "" && next.othersServe(have) == nil &&
 			(settings.Unverified || first.Runs(model.Kubelet) && !(settings.Failing && settings.Due.IsEmpty()))
 		for i, s := range steps {
 			r, is := s.(Step)
