@@ -3,7 +3,6 @@ package change
 import (
 	"context"
 	_ "embed"
-	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -23,12 +22,17 @@ import (
 //go:embed kubelet.sh
 var kubeletScript string
 
-// KubeletSettings restarts an adopted kubelet with the settings in the cluster file. If it does not stay up, the host restores the old
-// ones, even if quorate is killed.
+// KubeletSettings restarts an adopted kubelet with the settings in the cluster file. Unless it stays up and its node works as before,
+// the host restores the old ones, even if quorate is killed.
 func KubeletSettings(ctx context.Context, e remote.Env) error {
 	const name = "kubelet-settings"
 	at := e.Goal.Layout
 	script := at.Script(kubeletTrial(e.Have.Hosts[e.ID()].KubeletSettings) + kubeletScript)
+	if e.Have.Hosts[e.ID()].KubeletSettings.Unverified { // nobody is judging that trial any more
+		if err := signalTrial(ctx, e, reject); err != nil {
+			return err
+		}
+	}
 	if _, err := remote.ShDetached(ctx, e, "finish an earlier change to the kubelet", name, script); err != nil {
 		return remote.WithStderr(err)
 	}
@@ -46,10 +50,10 @@ func KubeletSettings(ctx context.Context, e remote.Env) error {
 	if _, err := e.Host.WriteFiles(ctx, staged); err != nil {
 		return err
 	}
-	kept, err := remote.ShDetached(ctx, e, "change the kubelet's settings", name, script, paths...)
-	if _, ran := errors.AsType[*host.ExitError](err); ran {
-		return fmt.Errorf("%w: %w", remote.ErrBlocked, remote.WithStderr(err))
-	} else if err != nil {
+	kept, err := tryOnNode(ctx, e, func() (string, error) {
+		return remote.ShDetached(ctx, e, "change the kubelet's settings", name, script, paths...)
+	})
+	if err != nil {
 		return err
 	}
 	for _, f := range files {
@@ -59,10 +63,10 @@ func KubeletSettings(ctx context.Context, e remote.Env) error {
 }
 
 // kubeletTrial sets how many seconds the kubelet must stay up. For untried settings, that is longer than the 50 s after which a node whose
-// kubelet does not report is no longer Ready.
+// kubelet does not report is no longer Ready. For others, it allows for a round of evictions and a status update, each due every 10 s.
 func kubeletTrial(s model.KubeletSettings) string {
 	if s.Tried {
-		return "trial=10\n"
+		return "trial=25\n"
 	}
 	return "trial=60\n"
 }

@@ -1,8 +1,10 @@
 # shellcheck shell=sh
-# Replaces files of the kubelet and restarts it. Unless it stays up for $trial seconds, the old files are restored and the exit status is 1.
+# Replaces files of the kubelet and restarts it. Once it has stayed up for $trial seconds, the script creates the file "up" in $signals, and
+# waits for quorate to create "accepted" there. quorate may create "rejected" at any time. Unless the settings are accepted, the old files
+# are restored and the exit status is 1.
 # The arguments are the files; the new content of each is at the same path below $stage. Prints the directory of the backups.
 # It first rolls back a change that was cut short. Without arguments, that is all it does.
-stage=$AT_STAGE/kubelet-settings unit=$UNIT_KUBELET.service
+stage=$AT_STAGE/kubelet-settings signals=$AT_RUN/kubelet-trial unit=$UNIT_KUBELET.service
 
 # put FROM TO: replaces a file's content atomically, and keeps its attributes.
 put() {
@@ -28,16 +30,21 @@ roll_back() {
 # A kubelet checks some settings, such as reserved resources, only after it has begun to listen.
 stays_up() {
 	pid=$(main_pid) waited=0 listened=0
-	while [ $listened -lt $trial ]; do
+	until [ -e "$signals/accepted" ] || [ -e "$signals/rejected" ] || [ $listened -ge $((trial + 60)) ]; do
+		[ $listened != $trial ] || touch "$signals/up"
 		sleep 1
 		waited=$((waited + 1))
-		[ "$pid" != 0 ] && [ "$(main_pid)" = "$pid" ] && [ $waited -le $((trial + 60)) ] || return 1
+		[ "$pid" != 0 ] && [ "$(main_pid)" = "$pid" ] && [ $((waited - listened)) -le 60 ] || return 1
 		if [ $listened != 0 ] || ss -ltnp | grep -qE "(pid=|\",)$pid,"; then listened=$((listened + 1)); fi
 	done
 }
 
 roll_back
-[ $# != 0 ] || exit 0
+if [ $# = 0 ]; then
+	rm -rf "$signals"
+	exit 0
+fi
+mkdir -p "$signals"
 kept=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ) since=$(date '+%F %T')
 mkdir -p -m 700 "$AT_KEPT"
 touch "$AT_KUBELET_EDITED"
@@ -57,6 +64,11 @@ if ! restart || ! stays_up; then
 	log=$(timeout 5 journalctl -q -u "$unit" --since "$since" -o cat --no-pager | grep -E '^([EF][0-9]{4} |Error|panic)|"err":' | tail -n 3)
 	roll_back
 	printf 'the kubelet did not stay up with the new settings, so the old ones are back in place; correct the cluster file\n%s\n' "$log" >&2
+	exit 1
+fi
+if [ ! -e "$signals/accepted" ]; then
+	roll_back
+	echo 'the new settings were not accepted, so the old ones are back in place' >&2
 	exit 1
 fi
 rm "$AT_KUBELET_ROLLBACK"

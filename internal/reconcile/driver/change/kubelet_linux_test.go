@@ -16,14 +16,23 @@ import (
 
 // fakeKubelet runs only if its configuration says "good". With "cut", the script is killed. With "late", it exits after 30 s.
 const fakeKubelet = `set -eu
-AT_STAGE=$PWD/stage AT_KEPT=$PWD/kept AT_KUBELET_EDITED=$PWD/edited AT_KUBELET_ROLLBACK=$PWD/rollback UNIT_KUBELET=kubelet
+AT_RUN=$PWD/run AT_STAGE=$PWD/stage AT_KEPT=$PWD/kept AT_KUBELET_EDITED=$PWD/edited AT_KUBELET_ROLLBACK=$PWD/rollback UNIT_KUBELET=kubelet
 systemctl() { [ "$1" != show ] || echo "MainPID=$(grep -c good config)"; }
 timeout() { shift; "$@"; }
 journalctl() { echo "Error: invalid"; }
 ss() { echo pid=1,; }
 sync() { :; }
 slept=0
-sleep() { ! grep -q cut config || kill -9 $$; slept=$((slept + 1)); [ $slept != 30 ] || sed -i '/late/d' config; }
+sleep() { ! grep -q cut config || kill -9 $$; slept=$((slept + 1)); [ $slept != 30 ] || sed -i '/late/d' config; quorate; }
+rm -rf run
+quorate() {
+	if grep -q harmful config; then
+		touch run/kubelet-trial/rejected
+		[ $slept = 1 ] || exit 7
+	elif [ -e run/kubelet-trial/up ] && ! grep -q unattended config; then
+		touch run/kubelet-trial/accepted
+	fi
+}
 [ $# = 0 ] || { mkdir -p "stage/kubelet-settings$PWD"; echo "$1" >"stage/kubelet-settings$PWD/config"; set -- "$PWD/config"; }
 `
 
@@ -43,6 +52,8 @@ func TestKubeletSettingsAreRolledBack(t *testing.T) {
 	}
 	try(1, "good", "bad")
 	try(1, "good", "good until late")
+	try(1, "good", "good but harmful")
+	try(1, "good", "good but unattended")
 	try(-1, "cut", "cut")
 	try(0, "good")
 	try(0, "good too", "good too")

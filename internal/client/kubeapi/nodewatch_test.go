@@ -1,0 +1,62 @@
+package kubeapi
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"testing"
+
+	"quorate.dev/quorate/internal/util/testenv"
+)
+
+func TestNodeWatch(t *testing.T) {
+	const (
+		isReady = `{"type": "Ready", "status": "True"}`
+		usual   = isReady + `, {"type": "DiskPressure", "status": "True"}`
+		static  = `{"metadata": {"uid": "s", "namespace": "n", "name": "etcd", "annotations": {"kubernetes.io/config.mirror": "1"}},
+			"status": {"phase": "Running", "conditions": [` + isReady + `]}}`
+	)
+	pod := func(name, phase, reason string) string {
+		return fmt.Sprintf(`{"metadata": {"uid": %q, "namespace": "n", "name": %[1]q}, "status": {"phase": %q, "reason": %q, "message": "m"}}`,
+			name, phase, reason)
+	}
+	event := func(kind, object string) string { return fmt.Sprintf(`{"type": %q, "object": %s}`, kind, object) }
+	rejected := pod("web", "Failed", "OutOfpods")
+
+	for name, c := range map[string]struct{ conditions, events, harm, unready string }{
+		"the pressure is not new":    {},
+		"a Job fails":                {events: event("MODIFIED", pod("web", "Failed", ""))},
+		"a pod reaches its deadline": {events: event("MODIFIED", pod("web", "Failed", "DeadlineExceeded"))},
+		"a rollout deletes a pod":    {events: event("DELETED", pod("web", "Succeeded", ""))},
+		"an old eviction is tidied":  {events: event("DELETED", pod("old", "Failed", "Evicted"))},
+		"a mirror pod is recreated":  {events: event("DELETED", static) + event("ADDED", static)},
+		"a static pod is gone":       {events: event("DELETED", static), unready: "the static pod n/etcd is not ready"},
+		"new pressure": {conditions: usual + `, {"type": "MemoryPressure", "status": "True"}`,
+			harm: "the node has MemoryPressure"},
+		"not Ready": {conditions: `{"type": "Ready", "status": "False", "message": "m"}`, unready: "the node is not Ready: m"},
+		"rejected, and deleted at once": {events: event("MODIFIED", rejected) + event("DELETED", rejected),
+			harm: "the kubelet stopped the pod n/web (OutOfpods: m)"},
+		"the watch has expired": {events: event("ERROR", `{"status": "Failure", "code": 410}`),
+			harm: "the kubelet stopped the pod n/web (OutOfpods: m)"},
+	} {
+		conditions, web := usual, pod("web", "Running", "")
+		get := func(_ context.Context, path string, params map[string]string) ([]byte, error) {
+			switch {
+			case path == NodePath("w1"):
+				return []byte(`{"status": {"conditions": [` + conditions + `]}}`), nil
+			case params["watch"] != "" && params["resourceVersion"] == "7":
+				return []byte(c.events), nil
+			}
+			return fmt.Appendf(nil, `{"metadata": {"resourceVersion": "7"}, "items": [%s, %s, %s]}`,
+				static, web, pod("old", "Failed", "Evicted")), nil
+		}
+		w := testenv.Must(WatchNode(t.Context(), get, "w1"))
+
+		conditions = cmp.Or(c.conditions, usual)
+		web = rejected
+		got := testenv.Must(w.Losses(t.Context()))
+		if fmt.Sprint(got.Harm) != "["+c.harm+"]" || fmt.Sprint(got.Unready) != "["+c.unready+"]" {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
+}
