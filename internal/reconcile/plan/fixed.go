@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/util/lists"
 )
 
 // stillUsed refuses to remove an endpoint that a fixed client uses, or the hosts that it cannot do without. A host that is not known to
@@ -40,11 +39,12 @@ func (p Plan) FixedClientAdvice() (advice []string) {
 	before := p.Have
 	for _, st := range p.Stages {
 		for _, client := range interrupted(before, st) {
-			advice = lists.Add(advice, fmt.Sprintf("to avoid the outage for %s, %s", client.Name, client.Fix))
+			advice = append(advice, fmt.Sprintf("to avoid the outage for %s, %s", client.Name, client.Fix))
 		}
 		before = st.After
 	}
-	return advice
+	slices.Sort(advice)
+	return slices.Compact(advice)
 }
 
 // interrupted returns the fixed clients that lose their server during a stage, although the API keeps serving.
@@ -61,5 +61,5 @@ func interrupted(before model.Cluster, st Stage) []model.FixedClient {
 	if !health.API {
 		return nil
 	}
-	return lists.Without(before.Health().Clients, health.Clients)
+	return slices.DeleteFunc(before.Health().Clients, func(c model.FixedClient) bool { return slices.Contains(health.Clients, c) })
 }
