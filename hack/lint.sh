@@ -2,7 +2,9 @@
 # Static checks of all sources, whatever their build tags.
 # GOVULNDB names another vulnerability database for govulncheck; GOVULNDB=off skips that check.
 set -euo pipefail
-staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
+golangci_version=2.12.2
+# Code up to this commit is held only to go vet, unused, and staticcheck without its style checks.
+linted_since=73c32895
 misspell=github.com/golangci/misspell/cmd/misspell@v0.8.0
 govulncheck=golang.org/x/vuln/cmd/govulncheck@v1.11.0
 failed=0
@@ -45,22 +47,38 @@ tagged() {
 constraints=$(tagged)
 all_tags=$(cut -d' ' -f1 <<<"$constraints" | tr , '\n' | grep -vx -- - | sort -u | paste -sd,)
 
-# vet checks the whole tree once, with all tags set. Then it checks each directory with just the tags that
-# its files ask for: that covers files with a negated tag, and code that only compiles with more tags than it names.
-vet() {
-	local tags dirs status=0
-	go vet -tags "$all_tags" ./... || status=1
-	for tags in $(cut -d' ' -f1 <<<"$constraints" | sort -u); do
-		mapfile -t dirs < <(awk -v tags="$tags" '$1 == tags {print $2}' <<<"$constraints")
-		go vet -tags "${tags#-}" "${dirs[@]}" || status=1
-	done
-	(cd hack/release && go vet ./...) || status=1
-	return $status
+# golangci prints the path of golangci-lint. The first call installs it: from conda-forge if that is possible, or else from source.
+golangci() {
+	local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/quorate-test/golangci-lint-$golangci_version
+	[ -x "$prefix/bin/golangci-lint" ] ||
+		micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge \
+			"golangci-lint=$golangci_version" >/dev/null 2>&1 ||
+		GOBIN=$prefix/bin go install "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$golangci_version" || return
+	echo "$prefix/bin/golangci-lint"
 }
 
-# darwin compiles quorate for the release platform that differs in both system and architecture.
-darwin() {
-	GOOS=darwin GOARCH=arm64 go list -export ./cmd/quorate >/dev/null
+# linters checks one module with all tags set. The second run only filters the cached results of the first differently.
+linters() (
+	git cat-file -e "$linted_since^{commit}" || { echo "the history lacks $linted_since; next: git fetch --unshallow"; return 1; }
+	run=("$(golangci)" run --build-tags "$all_tags" --output.text.print-issued-lines=false --show-stats=false) || return
+	cd "$1" || return
+	status=0
+	all=$("${run[@]}" --issues-exit-code 0) || status=1
+	! grep -E '\((typecheck|govet|unused)\)$|: (SA?[0-9]+|ST10(0[1568]|1[1235789])):' <<<"$all" || status=1
+	"${run[@]}" --new-from-rev "$linted_since" || status=1
+	return $status
+)
+
+# types checks each directory with just the tags that its files ask for: that covers files with a negated tag, and code that only
+# compiles with more tags than it names. Then it checks the release platform that differs in both system and architecture.
+types() {
+	local tags dirs status=0
+	for tags in $(cut -d' ' -f1 <<<"$constraints" | sort -u); do
+		mapfile -t dirs < <(awk -v tags="$tags" '$1 == tags {print $2}' <<<"$constraints")
+		go run ./hack/typecheck -test -tags="${tags#-}" "${dirs[@]}" || status=1
+	done
+	go run -exec 'env GOOS=darwin GOARCH=arm64' ./hack/typecheck ./cmd/quorate || status=1
+	return $status
 }
 
 # shells runs shellcheck, without SC1007: `a= b=` is how these scripts clear variables.
@@ -97,9 +115,9 @@ vulnerabilities() {
 }
 
 check gofmt silent gofmt -l cmd hack internal test
-check "go vet, tags $all_tags" vet
-check staticcheck go run "$staticcheck" -tags "$all_tags" ./...
-check darwin/arm64 darwin
+check "golangci-lint, tags $all_tags" linters .
+check "golangci-lint, hack/release" linters hack/release
+check "each build tag, and darwin/arm64" types
 check modules tidy
 check shellcheck shells
 check spelling spelling

@@ -11,7 +11,6 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/apply"
-	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -72,9 +71,9 @@ func TestOnlyTheSameRollResumes(t *testing.T) {
 }
 
 func TestReadyIsNotEnough(t *testing.T) {
-	ob := &observe.Observation{Have: steptest.Made("a b c", ""), Goal: &goal.Goal{File: &spec.Cluster{}}}
+	ob := &observe.Observation{Have: steptest.Made("a b c", "")}
 	ob.API.Nodes = map[model.HostID]kubeapi.NodeStatus{"a": {BootID: "1"}}
-	before := observe.BeforeRoll{Working: working(ob, "a")}
+	before := observe.BeforeRoll{Working: working(ob.Have.Hosts["a"])}
 	testenv.Check(t, serves(ob, "a", before, "1"))
 	testenv.Contains(t, fmt.Sprint(serves(ob, "a", before, "2")), "has not reported")
 	ob.Facts = map[model.HostID]inspect.Facts{"b": {Balancer: inspect.Balancer{Out: []string{"a"}}}}
