@@ -7,10 +7,12 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/ops/backup"
 	"quorate.dev/quorate/internal/ops/drill"
@@ -43,6 +45,18 @@ var errRefused = apply.ErrRefused
 func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	return execute(ctx, args, in, out, errOut)
+}
+
+// RunWithHosts is Main for tests, with stand-ins for the hosts and without input. It is not safe for concurrent use.
+func RunWithHosts(ctx context.Context, hosts func(host.Config) host.Host, args []string, out, errOut io.Writer) int {
+	original := connect
+	defer func() { connect = original }()
+	connect = hosts
+	return execute(ctx, args, strings.NewReader(""), out, errOut)
+}
+
+func execute(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer) int {
 	muteStandardLog()
 	root := Command()
 	root.SetArgs(args)
