@@ -19,7 +19,7 @@ QUORATE := bin/quorate
 
 .DEFAULT_GOAL := help
 .PHONY: help setup build artifacts image demo demo-down soak drill lint bench bench-faults bench-lb bench-vip recordings versions release clean
-.PHONY: site pictures testsum test test-changed test-stale test-all test-release scenario scenarios stale-warning
+.PHONY: site pictures testsum test test-changed test-stale test-all test-release scenario scenarios unproven stale-warning
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -55,33 +55,40 @@ TEST := QUORATE_TEST_STRICT=1 bin/testsum
 # Lint has run go vet. Many unit tests wait, so several run at once. A higher GOGC speeds up the linker and the tests that compute.
 UNIT := hack/lint.sh 'GOGC=400 go test -json -vet=off -p 4 -parallel 8 ./...'
 E2E  := go test -tags lab -count=1 -timeout 0 ./test/e2e
+PART := $(if $(SHARD),-shard $(SHARD))
+LISTING := sed -n 's/^e2e: //p; /_test.go:/p'
 # The long suites use quorate's default version of Kubernetes, the others the one that is quickest to get.
-test-all test-stale test-release stale-warning: export QUORATE_E2E_KUBERNETES ?= default
+test-all test-stale test-release unproven stale-warning: export QUORATE_E2E_KUBERNETES ?= default
 
 testsum:
 	@go build -o bin/ ./hack/testsum
 
+# Debian has no micromamba. Without it, make test skips the tests that need a binary from conda-forge; the longer suites fail.
+test: export QUORATE_TEST_CONDA := optional
 test: SETUP_FOR := quick
 test: setup artifacts testsum ## lint, unit tests and the quick scenarios; all set-up included
 	@$(TEST) $(UNIT) '$(E2E) -json -select quick'
 
-test-changed: setup artifacts testsum ## the scenarios that exercise the files changed since SINCE=main
-	@$(TEST) '$(E2E) -json -record -select all -changed-since $(or $(SINCE),main)'
+test-changed: setup artifacts testsum ## the scenarios that exercise the files changed since SINCE=main, of TIER=release
+	@$(TEST) '$(E2E) -json -record -resume -select $(or $(TIER),release) -changed-since $(or $(SINCE),main) $(PART)'
 
 test-stale: setup artifacts testsum ## the scenarios that have gone longest without a pass, for about MINUTES=30
 	@bin/testsum '$(E2E) -json -record -select release -stalest $(or $(MINUTES),30)m'
 
-test-all: setup artifacts testsum ## make test and the long scenarios, 3 hours; skips what has passed on this code
-	@$(TEST) $(UNIT) '$(E2E) -json -record -resume -select all'
+test-all: setup artifacts testsum ## lint, unit tests and the lives of six kinds of cluster; resumes; SHARD=1/4 runs a part
+	@$(TEST) $(UNIT) '$(E2E) -json -record -resume -select all $(PART)'
 
-test-release: setup artifacts testsum ## make test-all, all combinations, crash trials, drills and fuzzing; resumes likewise
-	@$(TEST) $(UNIT) '$(E2E) -json -record -resume -select release'
+test-release: setup artifacts testsum ## make test-all, all combinations, crash trials, drills and fuzzing; resumes and shards likewise
+	@$(TEST) $(UNIT) '$(E2E) -json -record -resume -select release $(PART)'
 
 scenario: setup artifacts ## run the scenarios or tiers NAME="upgrade heal" with their full log
 	@QUORATE_TEST_STRICT=1 $(E2E) -v -record -select '$(or $(NAME),$(error NAME is not set; make scenarios lists the names))'
 
-scenarios: ## list the scenarios with their tier, budget and last pass
-	@$(E2E) -v -dry-run -select 'release benchmark' | sed -n 's/^e2e: //p'
+scenarios: ## list the scenarios with their tier, budget and last pass; SINCE=main lists those that exercise the changes
+	@$(E2E) -v -dry-run -select '$(or $(TIER),release benchmark)' $(if $(SINCE),-changed-since $(SINCE)) $(PART) | $(LISTING)
+
+unproven: ## list the scenarios of TIER=release that lack a pass on the code that they exercise
+	@$(E2E) -v -dry-run -resume -select $(or $(TIER),release) | $(LISTING)
 
 stale-warning:
 	@$(E2E) -v -dry-run -resume -select release | awk '/^e2e: / { if (++n <= 10) names = names " " $$2; else if (n == 11) names = names " ..." } \
@@ -94,7 +101,7 @@ soak: setup artifacts ## change ten lab clusters, and restore each from its back
 drill: setup artifacts ## run all drills on a lab, then those with targets three times, and print a table of medians
 	@$(E2E) -v -select 'bench-drill-all bench-drills'
 
-lint: ## gofmt, go vet and staticcheck for all build tags, shellcheck, spelling, govulncheck
+lint: ## gofmt, golangci-lint for all build tags, shellcheck, spelling, govulncheck
 	@hack/lint.sh
 
 bench: setup artifacts ## time everything that has a target; BENCH_RUNS=5 (more options: hack/bench.sh -h)
@@ -109,8 +116,14 @@ bench-lb: build ## compare quorate-lb with nginx and haproxy; CHURN=2000000 open
 bench-vip: setup build ## measure virtual IP failover time with quorate-lb and with keepalived; RUNS=5, SATURATE=10m
 	@hack/bench-vip.sh bin/quorate-lb
 
-recordings: setup artifacts ## record a lab cluster's responses again, for the unit tests in test/replay
+RECORDED := adopt adopt-grow adopt-roll-refusals adopt-swap adopt-endpoint adopt-keepalived adopt-accidents accidents inspect kubeadm \
+	kubespray-upgrade kubekey-upgrade units-adopt old-in-place
+recordings: setup artifacts ## record lab clusters again for the unit tests in test/replay; NAME="adopt" only those of some scenarios
+ifndef NAME
 	@go test -tags record -count=1 -timeout 0 -run '^TestRecord$$' ./test/replay
+endif
+	@QUORATE_TEST_STRICT=1 $(E2E) -v -record -recordings -select '$(or $(NAME),$(RECORDED))'
+	@go test ./test/replay
 
 versions: ## update the Kubernetes and etcd version data: newest patches, removed feature gates, kinds and flags, components of a new minor version
 	@hack/versions.sh

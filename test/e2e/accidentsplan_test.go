@@ -43,6 +43,8 @@ func testSwapIsBack(t *testing.T, c *cluster) {
 sed -i /failSwapOn/d /var/lib/kubelet/config.yaml
 printf 'Filename Type Size Used Priority\n/swap.img file 1024 0 -2\n' >/run/swaps; mount --bind /run/swaps /proc/swaps`)
 	found := c.diagnosed(t, "swap", "swap is on")
+	c.record(t, "adopted swap")
+	c.roll(t, "w1", "--reboot", "always").want(t, 3).says(t, found.Problem)
 	c.plan(t).says(t, "deferred", found.Problem, found.Fix)
 	c.on(t, "w1", `umount /proc/swaps; mv /root/kubelet.yaml /var/lib/kubelet/config.yaml`)
 	c.converge(t)

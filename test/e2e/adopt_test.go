@@ -41,6 +41,8 @@ func testAdopt(t *testing.T, c *cluster) {
 		t.Errorf("plan or status changed the hosts:\n%s", difference(before, after))
 	}
 
+	c.recordLayout(t, "kubeadm")
+
 	t.Log("one more name in the certificate")
 	c.edit(t, func(f *spec.Cluster) { f.Spec.CertSANs = append(f.Spec.CertSANs, "api.prod.example.com") })
 	c.plan(t).want(t, 2).says(t, "write the cluster marker file", "issue certificates", "lacks SAN api.prod.example.com")
@@ -62,12 +64,18 @@ func testAdopt(t *testing.T, c *cluster) {
 }
 
 // testAdoptGrow gives an adopted single-node control plane an endpoint, node-local load balancers and a second node.
-func testAdoptGrow(t *testing.T, c *cluster) {
+func testAdoptGrow(t *testing.T, c *cluster) { c.growsTo(t, "cp1", "cp2") }
+
+// growsTo takes the names of all control plane nodes, starting with cp1 and cp2.
+func (c *cluster) growsTo(t *testing.T, controlPlanes ...string) {
 	endpoint := c.inventory.Spec.ControlPlaneEndpoint
 	c.growsBehindBuiltin(t)
+	for _, h := range controlPlanes[2:] {
+		c.joins(t, h, spec.RoleControlPlane)
+	}
 	c.probed(t)
-	c.voters(t, "cp1", "cp2")
-	c.networked(t, "cp1", "cp2", "w1")
+	c.voters(t, controlPlanes...)
+	c.networked(t, append(controlPlanes, "w1")...)
 	if got := c.on(t, "w1", `grep server: /etc/kubernetes/kubelet.conf`); !strings.HasSuffix(got, "https://"+endpoint) {
 		t.Errorf("w1 uses %s", got)
 	}

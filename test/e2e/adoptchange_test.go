@@ -143,6 +143,10 @@ func testAdoptEndpoint(t *testing.T, c *cluster) {
 	c.voters(t, "cp1", "cp2", "w1")
 	c.on(t, "w1", `kubectl --kubeconfig=/etc/kubernetes/admin.conf --server="https://$1:6443" get nodes
 test -f /etc/kubernetes/extra/README && grep -e '--event-ttl=2h' /etc/kubernetes/manifests/kube-apiserver.yaml`, c.address(t, "w1"))
+
+	t.Log("the endpoint is still the address of cp1")
+	c.record(t, "endpoint at one node")
+	c.roll(t, "cp1", "--reboot", "always").want(t, 3).says(t, "clients of the endpoint api.example.com:6443 will be cut off", "--accept-outage")
 }
 
 // adopted creates a cluster with plain kubeadm on the given hosts, and adopts it. It returns the endpoint from the lab's original file.

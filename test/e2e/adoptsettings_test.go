@@ -10,7 +10,8 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 )
 
-// testAdoptSettings changes the kubelets of an adopted cluster: first with a setting that stops them, and then with good ones.
+// testAdoptSettings changes the kubelets of an adopted cluster: first with settings that stop them or their pods, and then with
+// good ones.
 func testAdoptSettings(t *testing.T, c *cluster) {
 	const config = "/var/lib/kubelet/config.yaml"
 	configMap := func() string {
@@ -42,8 +43,36 @@ func testAdoptSettings(t *testing.T, c *cluster) {
 		t.Fatalf("a bad setting has changed the cluster:\n%s", difference(before, now))
 	}
 
+	t.Log("a flag that would stop the static pods")
+	flags := func(name, value string) {
+		c.edit(t, func(f *spec.Cluster) {
+			delete(f.Spec.KubeletConfiguration, "kubeReserved")
+			f.Spec.Components = map[string]spec.Component{"kubelet": {ExtraArgs: map[string]spec.Values{name: {value}}}}
+		})
+	}
+	flags("pod-manifest-path", "/etc/pods")
+	c.apply(t).want(t, 3).says(t, "stops the static pods")
+
+	t.Log("settings with which the kubelet stays up, but rejects or evicts pods")
+	takenBack := func(evidence string) {
+		t.Helper()
+		c.apply(t).want(t, 1).says(t, "regardless of PodDisruptionBudgets", "the old ones are back in place", evidence)
+		if now := state(); now != before {
+			t.Fatalf("a harmful setting has changed the cluster:\n%s", difference(before, now))
+		}
+	}
+	flags("max-pods", "2")
+	takenBack("the kubelet stopped the pod")
+	c.byHand(t, "rollout", "status", "deployment/web", "--timeout=120s")
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.Components = nil
+		f.Spec.KubeletConfiguration["evictionHard"] = map[string]any{"pid.available": "99.999%"}
+	})
+	takenBack("with the new settings")
+
 	t.Log("a good field and a flag")
 	c.edit(t, func(f *spec.Cluster) {
+		delete(f.Spec.KubeletConfiguration, "evictionHard")
 		f.Spec.KubeletConfiguration["kubeReserved"] = map[string]any{"memory": "123Mi"}
 		f.Spec.Components = map[string]spec.Component{"kubelet": {ExtraArgs: map[string]spec.Values{"max-pods": {"77"}}}}
 	})

@@ -39,6 +39,7 @@ func testAdoptUnits(t *testing.T, c *cluster) {
 	if after := c.untouched(t); after != before {
 		t.Errorf("the hosts were changed:\n%s", difference(before, after))
 	}
+	c.recordLayout(t, "units")
 	run(t, c.dir, "etcd", "snapshot", "save", "-f", c.File).want(t, 0)
 	c.usesHandmade(t, "cp1")
 	c.shrinksHandmade(t, c.on(t, "w1", `/opt/k8s/bin/ctr -n k8s.io images ls -q | grep /pause: | head -n 1`))

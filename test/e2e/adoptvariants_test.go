@@ -100,10 +100,20 @@ systemctl start haproxy keepalived`, vip, c.address(t, host))
 	c.joins(t, "cp2", spec.RoleControlPlane)
 	c.converge(t)
 	run(t, c.dir, "status", "-f", c.File).says(t, "only cp1 can hold the virtual IP of the endpoint "+endpoint)
+	c.record(t, "one holder of the virtual IP")
 	c.leaves(t, "cp1")
 	c.plan(t).want(t, 3).says(t, "only cp1 can hold the virtual IP")
 	balance("cp2")
 	c.plan(t).want(t, 2)
+
+	t.Log("a roll stops at a host whose Keepalived does not start at boot")
+	c.joins(t, "cp1", spec.RoleControlPlane)
+	c.networked(t, "cp1", "cp2")
+	c.on(t, "cp2", persistRoutes+"; systemctl -q disable keepalived; systemctl -q enable haproxy")
+	reboot := []string{"cp2", "--reboot", "always", "--accept-outage"}
+	c.roll(t, append(reboot, "--boot-timeout", "1m")...).want(t, 1).says(t, "a keepalived process")
+	c.on(t, "cp2", "systemctl start keepalived")
+	c.roll(t, reboot...).want(t, 0)
 }
 
 // testAdoptDebianRuntime upgrades a cluster whose nodes have Debian's packages of containerd, runc and the CNI plugins,

@@ -36,19 +36,20 @@ func survives(kind string) func(*testing.T, *cluster) {
 	return func(t *testing.T, c *cluster) {
 		c.config = run(t, c.dir, "kubeconfig", "--host", "cp1", "-f", c.File).want(t, 0).out
 		for _, a := range accidents {
-			if (a.only == "" || a.only == kind) && !t.Run(a.name, func(t *testing.T) { c.survive(t, a) }) {
+			if (a.only == "" || a.only == kind) && !t.Run(a.name, func(t *testing.T) { c.survive(t, kind, a) }) {
 				return
 			}
 		}
 	}
 }
 
-func (c *cluster) survive(t *testing.T, a accident) {
+func (c *cluster) survive(t *testing.T, kind string, a accident) {
 	for _, h := range c.of("") {
 		c.kubectl(t, h, "version", "--client") // installs k
 	}
 	a.cause(t, c)
 	first := c.diagnosed(t, a.check, a.says)
+	c.record(t, kind+" "+a.name)
 	if a.meanwhile != nil {
 		a.meanwhile(t, c)
 	}

@@ -4,7 +4,7 @@ package e2e
 
 const drivers = "internal/reconcile/driver/"
 
-// The areas by which make test-changed selects scenarios. A file in none of them selects the quick tier.
+// Areas add to what a scenario was measured to exercise. A measurement misses what runs on the hosts, and in a quorate that is killed.
 var (
 	adoption    = area{"internal/ops/adopt/", "internal/node/edit/", drivers + "editpod/", "test/foreign/"}
 	handWritten = area{"internal/ops/adopt/units/", "internal/render/clone/", "internal/node/edit/", drivers + "editunit/",

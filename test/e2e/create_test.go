@@ -18,6 +18,7 @@ import (
 
 // testInspect runs a range of checks on a running cluster.
 func testInspect(t *testing.T, c *cluster) {
+	c.recordLayout(t, "created systemd")
 	for _, s := range []struct {
 		name string
 		test func(*testing.T, *cluster)

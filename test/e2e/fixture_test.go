@@ -21,6 +21,7 @@ type fixture struct {
 	tidy    func(*testing.T, *cluster) // removes what the previous scenario left on a shared cluster
 	version string                     // of Kubernetes, in place of the suite's
 	store   string                     // names a separate artifact store, to keep unusual versions away from other scenarios
+	machine *requirement
 }
 
 // The fixtures that more than one scenario needs.
@@ -95,6 +96,32 @@ func (f fixture) nginx() *fixture {
 func (f fixture) on(version string) *fixture {
 	f.version = version
 	return &f
+}
+
+// requirement is something that not every machine has.
+type requirement struct{ what, path, nearest string }
+
+// needing skips the scenario on a machine that lacks a requirement.
+func (f fixture) needing(r requirement) *fixture {
+	f.machine = &r
+	return &f
+}
+
+// kvm and cgroupV1 take the name of the nearest scenario that runs without them.
+func kvm(nearest string) requirement { return requirement{"KVM", "/dev/kvm", nearest} }
+func cgroupV1(nearest string) requirement {
+	return requirement{"cgroup v1", "/sys/fs/cgroup/memory", nearest}
+}
+
+// impossible returns the reason why this machine cannot provide the fixture, or "".
+func (f *fixture) impossible() string {
+	if f == nil || f.machine == nil {
+		return ""
+	}
+	if _, err := os.Stat(f.machine.path); err == nil {
+		return ""
+	}
+	return fmt.Sprintf("this machine lacks %s; the nearest scenario that does without it is %s", f.machine.what, f.machine.nearest)
 }
 
 // isolated gives the fixture its own artifact store, and starts it at the version that is quickest to get.

@@ -34,6 +34,7 @@ func (c *cluster) adoptInstalled(t *testing.T, script string) {
 	r := c.runAdopt(t).want(t, 0)
 	c.useFile(t, "cluster.yaml", r.out)
 	c.nothingToDo(t)
+	c.recordLayout(t, strings.TrimSuffix(script, ".sh"))
 }
 
 // podsWork checks from a pod on each node that DNS, a Service, the API and the other nodes' pods can be reached.

@@ -20,6 +20,7 @@ func testKubeadm(t *testing.T, c *cluster) {
 	})
 	c.converge(t)
 	c.apply(t).want(t, 0).says(t, "nothing to do")
+	c.recordLayout(t, "created kubeadm")
 	c.oneEtcd(t, c.controlPlanes()...)
 	for _, h := range c.controlPlanes() {
 		const want = "etcd.yaml\nkube-apiserver.yaml\nkube-controller-manager.yaml\nkube-scheduler.yaml"

@@ -43,7 +43,7 @@ var labPrefix = cmp.Or(os.Getenv("QUORATE_E2E_LABS"), "e2e")
 var raceBuild = os.Getenv("QUORATE_E2E_RACE") != ""
 
 // setUp builds quorate and removes the labs of earlier runs. Two suites on one machine take turns.
-func setUp(t *testing.T) {
+func setUp(t *testing.T, withCoverage bool) {
 	if os.Geteuid() != 0 {
 		t.Fatal("these tests boot hosts: run them as root")
 	}
@@ -55,6 +55,9 @@ func setUp(t *testing.T) {
 	dir := t.TempDir()
 	program = filepath.Join(dir, "quorate")
 	sh(t, "../..", `CGO_ENABLED=0 go build -ldflags '-s -w' -o "$0/" ./cmd/...; "$0/quorate" lab clean`, dir)
+	if withCoverage {
+		sh(t, "../..", `CGO_ENABLED=0 go build -cover -ldflags '-s -w' -o "$0" ./cmd/quorate`, program)
+	}
 	if raceBuild {
 		// It is linked statically, because quorate copies itself to the hosts.
 		sh(t, "../..", `CGO_ENABLED=1 go build -race -ldflags '-linkmode external -extldflags -static' -o "$0" ./cmd/quorate`, program)

@@ -130,6 +130,7 @@ func testOldUnits(t *testing.T, c *cluster) {
 func testOldInPlace(t *testing.T, c *cluster) {
 	c.oldKubeadm(t, neglected)
 	c.adoptInto(t)
+	c.recordLayout(t, "old kubeadm")
 	c.prebuiltDNS(t)
 	c.aimsAt(t, "v1.25.3")
 	c.apply(t, "--accept-outage").want(t, 3).says(t, "Docker", "cp1", "w1")

@@ -35,9 +35,6 @@ func (c *cluster) rollReboots(t *testing.T, hosts []string, flags ...string) *ru
 
 // testAdoptRoll reboots every host of an adopted kubeadm cluster under reads and writes.
 func testAdoptRoll(t *testing.T, c *cluster) {
-	for _, h := range c.of("") {
-		c.on(t, h, persistRoutes)
-	}
 	if !t.Run("control-plane", c.rollRebootsControlPlane) {
 		c.roll(t, "--abandon")
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"quorate.dev/quorate/internal/util/testenv"
 	"quorate.dev/quorate/test/e2e/schedule"
 )
 
@@ -20,7 +21,8 @@ var (
 	selected  = flag.String("select", "quick", "names of scenarios and tiers, separated by spaces")
 	stalest   = flag.Duration("stalest", 0, "of those, only the ones that have gone longest without a pass and fit in this time")
 	since     = flag.String("changed-since", "", "of those, only the ones that exercise the files changed since this commit")
-	resume    = flag.Bool("resume", false, "of those, only the ones that have not passed on this code and Kubernetes version")
+	resume    = flag.Bool("resume", false, "of those, only the ones that lack a pass on this Kubernetes version and the code they exercise")
+	shard     = flag.String("shard", "", "of the selected ones, only part I/N")
 	recording = flag.Bool("record", false, "write passes to "+schedule.RecordFile)
 	listing   = flag.Bool("dry-run", false, "list the scenarios with their last pass, and run nothing")
 )
@@ -45,10 +47,15 @@ type area []string
 
 // scheduled is the table as package schedule sees it. Every scenario also exercises the file that defines it.
 func scheduled() (l schedule.List) {
-	for _, s := range scenarios {
+	life := ""
+	for i, s := range scenarios {
+		if i == 0 || s.needs == nil || s.needs != scenarios[i-1].leaves {
+			life = s.name
+		}
 		pc := reflect.ValueOf(s.run).Pointer()
 		file, _ := runtime.FuncForPC(pc).FileLine(pc)
 		l = append(l, schedule.Scenario{Name: s.name, Tier: s.tier, Budget: time.Duration(s.budget) * time.Second,
+			Life: life, Files: testenv.Must(exercised.Read(s.name)),
 			Pinned: s.needs != nil && s.needs.version != "", Paths: append([]string{"test/e2e/" + filepath.Base(file)}, s.area...)})
 	}
 	return l
@@ -69,8 +76,11 @@ func TestScenarios(t *testing.T) {
 	if len(chosen) == 0 {
 		return
 	}
-	r := &runner{record: record, commit: commitToRecord(t)}
-	setUp(t)
+	r := &runner{commit: commitToRecord(t)}
+	setUp(t, r.commit != "")
+	if r.commit != "" {
+		r.meter = newMeter(t)
+	}
 	defer r.discard(t)
 	holdIfInterrupted := cleanUpOnSignal()
 	for _, s := range scenarios {
@@ -82,20 +92,31 @@ func TestScenarios(t *testing.T) {
 }
 
 func choose(t *testing.T, record schedule.Record) schedule.List {
-	chosen, err := scheduled().Named(strings.Fields(*selected)...)
+	all := scheduled()
+	chosen, err := all.Named(strings.Fields(*selected)...)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if *shard != "" { // first, so that a resumed shard keeps its scenarios
+		var index, n int
+		if _, err := fmt.Sscanf(*shard, "%d/%d", &index, &n); err != nil || index < 1 || index > n {
+			t.Fatalf("-shard %q: give I/N, such as 1/4", *shard)
+		}
+		chosen = chosen.Shard(index, n)
 	}
 	if *since != "" {
 		files, err := repository.Changed(*since)
 		if err != nil {
 			t.Fatal(err)
 		}
-		chosen = chosen.Exercising(files)
+		affected := all.Exercising(files).Names()
+		chosen = chosen.Where(func(s schedule.Scenario) bool { return slices.Contains(affected, s.Name) })
 	}
 	if *resume {
+		unproven := all.Unproven(record, repository.Changed).Names()
 		chosen = chosen.Where(func(s schedule.Scenario) bool {
-			return record[s.Name].Kubernetes != kubernetes || !repository.Current(record[s.Name])
+			otherVersion := !s.Pinned && record[s.Name].Kubernetes != kubernetes
+			return otherVersion || slices.Contains(unproven, s.Name)
 		})
 	}
 	if *stalest > 0 {
@@ -135,15 +156,22 @@ type runner struct {
 	cluster *cluster
 	state   *fixture // what the cluster is now
 	labs    int
-	record  schedule.Record
-	commit  string
+	commit  string // "" unless passes are recorded
+	meter   *meter
 }
 
 func (r *runner) run(t *testing.T, s scenario) {
+	if why := s.needs.impossible(); why != "" {
+		fmt.Printf("e2e: skipped %-32s %s\n", s.name, why)
+		t.Run(s.name, func(t *testing.T) { t.Skip(why) })
+		return
+	}
 	if r.state != s.needs {
 		r.discard(t)
 	}
 	start, completed := time.Now(), false
+	var setup time.Duration
+	var files []string
 	passed := t.Run(s.name, func(t *testing.T) {
 		collectEvidence(t)
 		t.Cleanup(func() {
@@ -152,7 +180,11 @@ func (r *runner) run(t *testing.T, s scenario) {
 				r.cluster = nil
 			}
 		})
-		s.run(t, r.provide(t, s))
+		measure := r.meter.start(t, s)
+		c := r.provide(t, s)
+		setup = time.Since(start)
+		s.run(t, c)
+		files = measure()
 		completed = true
 	})
 	took, verdict := time.Since(start), "ok"
@@ -162,12 +194,13 @@ func (r *runner) run(t *testing.T, s scenario) {
 	case !completed:
 		verdict = "skipped"
 	case r.commit != "":
-		r.record[s.name] = schedule.Pass{Commit: r.commit, Date: time.Now(), Seconds: int(took.Seconds()), Kubernetes: kubernetes}
-		if err := r.record.Write(recordFile); err != nil {
-			t.Error(err)
-		}
+		pass := schedule.Pass{Commit: r.commit, Date: time.Now(), Seconds: int(took.Seconds()), Kubernetes: kubernetes}
+		testenv.Check(t, exercised.Write(s.name, files), schedule.UpdateRecord(recordFile, func(r schedule.Record) { r[s.name] = pass }))
 	}
-	fmt.Printf("e2e: %-7s %-32s %4.0f s (budget %d s)\n", verdict, s.name, took.Seconds(), s.budget)
+	if !passed && r.commit != "" { // or a resumed run might skip it for an earlier pass
+		testenv.Check(t, schedule.UpdateRecord(recordFile, func(r schedule.Record) { delete(r, s.name) }))
+	}
+	fmt.Printf("e2e: %-7s %-32s %4.0f s (setup %.0f s, budget %d s)\n", verdict, s.name, took.Seconds(), setup.Seconds(), s.budget)
 	if r.state = s.leaves; verdict != "ok" || s.leaves == nil || r.cluster == nil || r.cluster.unshareable {
 		r.discard(t)
 	}
@@ -207,8 +240,8 @@ func TestTable(t *testing.T) {
 	if names := slices.Sorted(slices.Values(all.Names())); len(slices.Compact(names)) != len(all) {
 		t.Error("two scenarios have the same name")
 	}
-	// With lint and unit tests, make test may take 20 minutes and make test-all 3 hours.
-	for tier, limit := range map[schedule.Tier]time.Duration{schedule.Quick: 12 * time.Minute, schedule.All: 175 * time.Minute} {
+	// With lint and unit tests, make test may take half an hour, and make test-all about two hours.
+	for tier, limit := range map[schedule.Tier]time.Duration{schedule.Quick: 16 * time.Minute, schedule.All: 110 * time.Minute} {
 		if sum := all.Tier(tier).Budget(); sum > limit {
 			t.Errorf("the budgets of tier %s add up to %s; the limit is %s", tier, sum, limit)
 		}

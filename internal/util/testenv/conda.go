@@ -28,6 +28,9 @@ func InstallCondaForge(t testing.TB, binary, condaPackage string) string {
 		return path
 	}
 	if _, err := exec.LookPath("micromamba"); err != nil {
+		if os.Getenv("QUORATE_TEST_CONDA") == "optional" {
+			t.Skipf("needs micromamba to install %s from conda-forge", condaPackage)
+		}
 		Missing(t, "%s, or micromamba to install %s from conda-forge", binary, condaPackage)
 	}
 	Command(t, "micromamba", "create", "--yes", "--quiet", "--prefix", prefix, "--override-channels", "--channel", "conda-forge", condaPackage)

@@ -7,8 +7,12 @@ import (
 	"strings"
 )
 
-// RecordFile is where the record is stored in the repository.
-const RecordFile = "test/e2e/passed.txt"
+// What scenarios write to the repository.
+const (
+	RecordFile    = "test/e2e/passed.txt"
+	CoverageDir   = "test/e2e/exercised/"
+	RecordingsDir = "test/replay/testdata/commands/"
+)
 
 // Repository is the root directory of a git work tree.
 type Repository string
@@ -30,8 +34,8 @@ func (r Repository) Head() (string, error) {
 	return strings.Join(out, ""), err
 }
 
-// Changed lists the files in which the work tree differs from a commit, including untracked ones. Documentation and the
-// record do not count.
+// Changed lists the files in which the work tree differs from a commit, including untracked ones. Documentation and what
+// scenarios write do not count.
 func (r Repository) Changed(commit string) ([]string, error) {
 	tracked, err := r.git("diff", "--name-only", "--no-renames", commit, "--")
 	if err != nil {
@@ -39,7 +43,8 @@ func (r Repository) Changed(commit string) ([]string, error) {
 	}
 	untracked, err := r.git("ls-files", "--others", "--exclude-standard")
 	return slices.DeleteFunc(append(tracked, untracked...), func(file string) bool {
-		return file == RecordFile || strings.HasSuffix(file, ".md") || strings.HasPrefix(file, "docs/")
+		written := file == RecordFile || strings.HasPrefix(file, CoverageDir) || strings.HasPrefix(file, RecordingsDir)
+		return written || strings.HasSuffix(file, ".md") || strings.HasPrefix(file, "docs/")
 	}), err
 }
 

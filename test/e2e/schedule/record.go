@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -54,4 +55,23 @@ func (r Record) Write(path string) error {
 		text += fmt.Sprintf("%-32s %s %s %5d %s\n", name, p.Commit, p.Date.UTC().Format(time.RFC3339), p.Seconds, p.Kubernetes)
 	}
 	return os.WriteFile(path, []byte(text), 0o644)
+}
+
+// UpdateRecord changes the record in a file, which other runs may be changing too.
+func UpdateRecord(path string, change func(Record)) error {
+	lock, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return err
+	}
+
+	r, err := ReadRecord(path)
+	if err != nil {
+		return err
+	}
+	change(r)
+	return r.Write(path)
 }

@@ -3,9 +3,9 @@
 package schedule
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -31,7 +31,9 @@ type Scenario struct {
 	Name   string
 	Tier   Tier
 	Budget time.Duration // how long it is expected to take
-	Paths  []string      // prefixes of the files that it exercises more than the quick tier does
+	Paths  []string      // prefixes of files that it is declared to exercise
+	Files  []string      // the files that it was measured to exercise; nil until it has been
+	Life   string        // the first of the neighboring scenarios that hand their cluster on to it, or its own name
 	Pinned bool          // it needs particular versions of Kubernetes, whose first build can take far longer than its budget
 }
 
@@ -94,17 +96,25 @@ func (l List) Stalest(r Record, limit time.Duration) List {
 	return l.among(names)
 }
 
-// Exercising selects the scenarios that exercise any of the files. The quick tier stands in for files that no scenario claims.
-func (l List) Exercising(files []string) List {
-	var names []string
-	for _, file := range files {
-		found := l.Where(func(s Scenario) bool {
-			return slices.ContainsFunc(s.Paths, func(prefix string) bool { return strings.HasPrefix(file, prefix) })
-		})
-		if len(found) == 0 {
-			found = l.Tier(Quick)
+// Shard returns one of n parts of about equal budgets, counted from 1. Scenarios that share a cluster stay together.
+func (l List) Shard(index, n int) List {
+	var lives []List
+	for i, s := range l {
+		if i == 0 || s.Life != l[i-1].Life {
+			lives = append(lives, nil)
 		}
-		names = append(names, found.Names()...)
+		lives[len(lives)-1] = append(lives[len(lives)-1], s)
+	}
+	slices.SortStableFunc(lives, func(a, b List) int { return cmp.Compare(b.Budget(), a.Budget()) })
+
+	var names []string
+	budgets := make([]time.Duration, n)
+	for _, life := range lives {
+		least := slices.Index(budgets, slices.Min(budgets))
+		budgets[least] += life.Budget()
+		if least == index-1 {
+			names = append(names, life.Names()...)
+		}
 	}
 	return l.among(names)
 }

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -43,9 +44,6 @@ func TestSelection(t *testing.T) {
 		{list.Tier(Release).Stalest(record, 10*time.Minute), "drill"},
 		{list.Tier(Release).Stalest(record, 15*time.Minute), "adopt drill"},
 		{list.Tier(Release).Stalest(record, 12*time.Minute), "create drill"},
-		{list.Exercising([]string{"drill/run.go"}), "drill"},
-		{list.Exercising([]string{"adopt/read.go", "plan/judge.go"}), "create adopt"},
-		{list.Exercising(nil), ""},
 	} {
 		if got := strings.Join(c.got.Names(), " "); got != c.want {
 			t.Errorf("case %d: got %q, want %q", i, got, c.want)
@@ -97,5 +95,31 @@ func TestCurrent(t *testing.T) {
 		if sh(c.script); repo.Current(Pass{Commit: head}) != c.current {
 			t.Errorf("after %q: want current=%t", c.script, c.current)
 		}
+	}
+}
+
+func TestShardsKeepLivesTogether(t *testing.T) {
+	l := List{{Name: "a", Life: "a", Budget: 4}, {Name: "b", Life: "b", Budget: 3}, {Name: "c", Life: "b", Budget: 3},
+		{Name: "d", Life: "d", Budget: 1}}
+	for i, want := range []string{"b c", "a d"} {
+		if got := strings.Join(l.Shard(i+1, 2).Names(), " "); got != want {
+			t.Errorf("shard %d: got %q, want %q", i+1, got, want)
+		}
+	}
+}
+
+func TestConcurrentRunsKeepEachOthersPasses(t *testing.T) {
+	path := testenv.WriteFile(t, filepath.Join(t.TempDir(), "record"), header, 0o644)
+	var runs sync.WaitGroup
+	for _, name := range list.Names() {
+		runs.Go(func() {
+			if err := UpdateRecord(path, func(r Record) { r[name] = record["create"] }); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	runs.Wait()
+	if got := testenv.Must(ReadRecord(path)); len(got) != len(list) {
+		t.Errorf("got %v", got)
 	}
 }
