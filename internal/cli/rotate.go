@@ -39,7 +39,7 @@ run the command again.`,
 	})
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&probe, "probe", false, "query the cluster during the rotation and report what clients would have noticed")
-	cmd.Flags().BoolVar(&op.AcceptOutage, "accept-outage", false, "allow restarts of the only API server")
+	cmd.Flags().BoolVar(&op.AcceptOutage, "accept-outage", false, "allow restarts of a client's only API server")
 	if key == model.ServiceAccountKey {
 		cmd.Flags().BoolVar(&now, "now", false, "drop the old key immediately, even though its tokens may still be in use")
 	}

@@ -47,7 +47,8 @@ run, and also works after they have expired.`,
 		return s.rotate(cmd, f, c, how)
 	})
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
-	cmd.Flags().BoolVar(&op.AcceptOutage, "accept-outage", false, "allow restarts of the only API server, or of etcd without a spare member")
+	cmd.Flags().BoolVar(&op.AcceptOutage, "accept-outage", false,
+		"allow restarts of a client's only API server, or of etcd without a spare member")
 	cmd.Flags().BoolVar(&r.Now, "now", false, "run all remaining phases, even if kubeconfigs of the old CA are still in use")
 	cmd.Flags().BoolVar(&r.Rollback, "rollback", false, "return to the old CA, and drop the new one")
 	cmd.Flags().BoolVar(&r.RestartPods, "restart-pods", false, "evict the pods that may not trust the new CA certificate")

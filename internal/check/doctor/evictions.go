@@ -65,7 +65,7 @@ func (s *Seen) AssessEvictions(ctx context.Context, p *plan.Plan, connect func()
 			var lost lists.Groups[string, string]
 			forAll := s.noController(*p, i)
 			if step.Kind == "drain" {
-				forAll = cmp.Or(forAll, s.noWorker(*p, st.After))
+				forAll = cmp.Or(forAll, s.noWorker(plan.Plan{Have: p.Have, Stages: p.Stages[:i+1]}, st.After))
 			}
 			for _, pod := range lists.Where(pods, func(pod corev1.Pod) bool { return deletedBy(step, pod) }) {
 				if why := cmp.Or(rejected[owner(pod)], forAll); why != "" {

@@ -102,6 +102,16 @@ func (s *Seen) swap(id model.HostID) []fault {
 		fails: func(p planned) bool { return p.starts(model.Kubelet) }}}
 }
 
+// anySwap adds the swap that a reboot would turn on.
+func (s *Seen) anySwap(id model.HostID) []fault {
+	now, atBoot := s.swap(id), strings.Fields(s.hosts[id].Text("swap-at-boot"))
+	if len(now) > 0 || len(atBoot) == 0 || !failsOnSwap(s.hosts[id]) {
+		return now
+	}
+	return []fault{{problem: "/etc/fstab turns on swap at boot (" + strings.Join(atBoot, ", ") + "), with which the kubelet does not start",
+		fix: "remove swap from that file", fails: func(p planned) bool { return p.Reboots && p.starts(model.Kubelet) }}}
+}
+
 // failsOnSwap reports whether an adopted kubelet is known to refuse swap. Its flag overrides its files, and a later file an earlier one.
 func failsOnSwap(reply host.Reply) bool {
 	if fails, err := strconv.ParseBool(reply.Text("swap-flag")); err == nil {

@@ -20,7 +20,18 @@ kubelet_flags=$(
 	echo "$unit"
 	echo "$unit" | sed -n 's/^EnvironmentFiles*=\([^ ]*\).*/\1/p' | xargs -r grep -hsv '^ *[#;]'
 )
-if [ -n "$(sed 1d /proc/swaps 2>/dev/null)" ]; then
+# The swap in /etc/fstab that exists and is not masked, unless the kubelet's unit turns it off.
+swap_at_boot=$(
+	exec 2>/dev/null
+	grep -qw swap /etc/fstab || exit
+	timeout 3 systemctl show -p ExecStartPre $UNIT_KUBELET | grep -q swapoff && exit
+	timeout 3 systemctl list-unit-files '*.swap' swap.target | grep -qw masked && exit
+	awk '$1 !~ /^#/ && $3 == "swap" && $4 !~ /noauto/ { print $1 }' /etc/fstab | while read -r device; do
+		if [ -e "$device" ] || [ -e "$(timeout 3 findfs "$device")" ]; then echo "$device"; fi
+	done
+)
+if [ -n "$swap_at_boot$(sed 1d /proc/swaps 2>/dev/null)" ]; then
+	frame "swap-at-boot"; echo "$swap_at_boot"
 	frame "swap-flag"; echo "$kubelet_flags" | flag_value --fail-swap-on
 	conf=$(echo "$kubelet_flags" | flag_value --config) more=$(echo "$kubelet_flags" | flag_value --config-dir) n=0
 	for f in "${conf:-$AT_KUBELET_CONFIG}" ${more:+"$more"/*.conf}; do

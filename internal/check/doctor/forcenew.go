@@ -28,21 +28,23 @@ func (s *Seen) forcesNewCluster(id model.HostID) []fault {
 	}
 
 	fix := "make sure that its manifest, unit or start script no longer sets the flag, and only then restart etcd"
-	if files := lists.Without(found, []string{"process"}); len(files) > 0 {
+	if files := lists.Without(found, []string{"process", "environment"}); len(files) > 0 {
 		fix = "remove the setting from " + strings.Join(files, ", ") + ", and only then restart etcd"
 	}
 	if !s.Have.Hosts[id].Components[model.Etcd].Pod {
 		fix += ", after reloading systemd"
 	}
+	survivesRewrite := slices.ContainsFunc(found, func(in string) bool { return in == "environment" || strings.Contains(in, ".service.d/") })
+	fails := func(p planned) bool {
+		return p.RunsScript || (p.starts(model.Etcd) && (survivesRewrite || !p.rewritesEtcd()))
+	}
 	return []fault{{problem: "etcd has --force-new-cluster; starting with it removes all other members, and can lose acknowledged writes",
-		fix: fix, losesData: true, fails: planned.mayStartEtcdAsItIs}}
+		fix: fix, losesData: true, fails: fails}}
 }
 
-// mayStartEtcdAsItIs reports whether the step may start etcd with its observed flags. quorate drops --force-new-cluster whenever it writes
-// a manifest or a unit of its own.
-func (p planned) mayStartEtcdAsItIs() bool {
+// rewritesEtcd reports whether this step or an earlier one writes etcd's manifest, or a unit of quorate's. Both drop the flag.
+func (p planned) rewritesEtcd() bool {
 	was, will := p.observed.Components[model.Etcd], p.after.Components[model.Etcd]
 	adoptedUnit := p.observed.Origin.Found() && !will.Pod
-	rewritten := !adoptedUnit && !model.Same(was.Disk, will.Disk)
-	return p.RunsScript || (p.starts(model.Etcd) && !rewritten)
+	return !adoptedUnit && !model.Same(was.Disk, will.Disk)
 }

@@ -40,11 +40,12 @@ func TestForceNewClusterInEverySpelling(t *testing.T) {
 
 func TestEtcdIsNotRestartedWithForceNewCluster(t *testing.T) {
 	for _, c := range []struct {
-		members            string
+		members, also      string
 		rewritten, refused bool
 	}{
 		{members: "cp1 cp2 cp3", refused: true},
 		{members: "cp1 cp2 cp3", rewritten: true},
+		{members: "cp1 cp2 cp3", also: " environment", rewritten: true, refused: true},
 		{members: "cp1"},
 	} {
 		have := steptest.Made(c.members, "w1")
@@ -55,7 +56,7 @@ func TestEtcdIsNotRestartedWithForceNewCluster(t *testing.T) {
 			}
 		})
 		p := plan.Make(have, steptest.Want(c.members, "w1"), step.Rules())
-		refused := examined(have, "cp1", "force-new-cluster", "/etc/etcd.env").Refusals(p, nil)
+		refused := examined(have, "cp1", "force-new-cluster", "/etcd.service"+c.also).Refusals(p, nil)
 		if p.Empty() || (len(refused) > 0) != c.refused {
 			t.Errorf("%+v: refused %v of\n%s", c, refused, p.Text())
 		}

@@ -17,7 +17,7 @@ import (
 // hostFaults are the checks that can refuse a step, by name. Those that need only the observation, such as the clock, are preconditions of
 // the steps, and those that concern new pods are in AssessEvictions.
 var hostFaults = map[string]func(*Seen, model.HostID) []fault{
-	"disk": (*Seen).fullDisks, "runtime": (*Seen).unusableRuntime, "swap": (*Seen).swap, "cgroup-driver": (*Seen).cgroupDriver,
+	"disk": (*Seen).fullDisks, "runtime": (*Seen).unusableRuntime, "swap": (*Seen).anySwap, "cgroup-driver": (*Seen).cgroupDriver,
 	"files": (*Seen).kubeletFlags, "checkpoint": (*Seen).damagedCheckpoints, "force-new-cluster": (*Seen).forcesNewCluster,
 }
 
@@ -120,9 +120,9 @@ func Examine(ctx context.Context, ob *observe.Observation, hosts map[model.HostI
 	for i, id := range ids {
 		if errs[i] != nil {
 			s.unknown = append(s.unknown, "the disks and the runtime of "+string(id)+" could not be checked: "+host.Reason(errs[i], string(id)))
-		} else {
-			s.hosts[id], s.processes[id] = replies[i], running[i]
 		}
+		s.hosts[id] = replies[i] // even an empty one, because the observation alone shows some faults
+		s.processes[id] = running[i]
 	}
 	return s
 }

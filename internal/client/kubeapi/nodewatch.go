@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -129,12 +130,22 @@ func (w *NodeWatch) follow(ctx context.Context) error {
 	return nil
 }
 
-// update stores a pod. One that fails by itself has no reason, unless it has reached its own deadline.
+// stoppedByNode reports whether a pod has failed because of its node, and not because of its own containers, deadline or limits, or of
+// pressure that the node already had.
+func (w *NodeWatch) stoppedByNode(status corev1.PodStatus) bool {
+	switch {
+	case status.Phase != corev1.PodFailed, status.Reason == "", status.Reason == "DeadlineExceeded":
+		return false
+	case status.Reason == "Evicted":
+		return strings.Contains(status.Message, "The node ") && !w.UnderPressure()
+	}
+	return true
+}
+
 func (w *NodeWatch) update(p corev1.Pod) {
 	w.pods[p.UID] = p
 
-	byKubelet := p.Status.Phase == corev1.PodFailed && p.Status.Reason != "" && p.Status.Reason != "DeadlineExceeded"
-	if byKubelet && w.running[p.UID] {
+	if w.stoppedByNode(p.Status) && w.running[p.UID] {
 		delete(w.running, p.UID)
 		w.stopped = append(w.stopped,
 			plain.Line(fmt.Sprintf("the kubelet stopped the pod %s/%s (%s: %s)", p.Namespace, p.Name, p.Status.Reason, p.Status.Message)))

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -58,5 +60,21 @@ func TestNodeWatch(t *testing.T) {
 		if fmt.Sprint(got.Harm) != "["+c.harm+"]" || fmt.Sprint(got.Unready) != "["+c.unready+"]" {
 			t.Errorf("%s: got %+v", name, got)
 		}
+	}
+}
+
+func TestOnlyEvictionsForNewPressureCount(t *testing.T) {
+	evicted := func(message string) corev1.PodStatus {
+		return corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted", Message: message}
+	}
+	low, ownLimit := evicted("The node was low on resource: memory."), evicted(`Usage of EmptyDir volume "tmp" exceeds the limit "1Mi".`)
+
+	w := &NodeWatch{}
+	if !w.stoppedByNode(low) || w.stoppedByNode(ownLimit) {
+		t.Error("want only the eviction for the node's memory to count")
+	}
+	w.before.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeMemoryPressure, Status: corev1.ConditionTrue}}
+	if w.stoppedByNode(low) {
+		t.Error("an eviction counts although the pressure is not new")
 	}
 }

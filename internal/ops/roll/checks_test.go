@@ -22,6 +22,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
+	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -110,6 +111,7 @@ func TestHostFaults(t *testing.T) {
 		"the kubelet would not start": {sections: damaged, reboot: IfNeeded, refused: true},
 		"a script may repair that":    {sections: damaged, script: "x", reboot: Always, warned: true},
 		"nothing is rebooted":         {sections: damaged, script: "x", reboot: Never},
+		"swap returns at boot":        {sections: []string{"swap-at-boot", "/swap.img", "kubelet-config 0", "{}"}, reboot: Always, refused: true},
 		"the reboot is the repair":    {sections: []string{"runtime", "28"}, reboot: Always},
 	} {
 		c := newFakeCluster(t)
@@ -156,10 +158,10 @@ func TestOperatorsKeepalived(t *testing.T) {
 	}
 	proxy := []inspect.Listener{{Port: "8443"}}
 	c.seen.Facts["cp1"] = inspect.Facts{Keepalived: true, Listeners: proxy}
-	before := observe.BeforeRoll{Working: working(c.seen, "cp1")}
+	before := observe.BeforeRoll{Working: mustReturn(c.seen, "cp1")}
 
 	t.Log("a host is not back without either part")
-	for missing, facts := range map[string]inspect.Facts{ownKeepalived: {Listeners: proxy}, endpointListener: {Keepalived: true}} {
+	for missing, facts := range map[string]inspect.Facts{ownKeepalived: {Listeners: proxy}, listenerOn + "8443": {Keepalived: true}} {
 		c.seen.Facts["cp1"] = facts
 		testenv.Contains(t, fmt.Sprint(serves(c.seen, "cp1", before, "1")), missing)
 	}
@@ -173,4 +175,17 @@ func TestOperatorsKeepalived(t *testing.T) {
 	t.Log("a resumed roll counts on the host in progress")
 	c.record.Current = map[model.HostID]observe.BeforeRoll{"cp1": before}
 	testenv.Check(t, c.refusal(t, "cp1 cp2"))
+}
+
+func TestOnlyTheControlPlanesListenersMustReturn(t *testing.T) {
+	c := newFakeCluster(t)
+	c.seen.Goal.File.Spec.LoadBalancer.Kind = spec.ExternalBalancer
+	c.seen.Have.Fixed = []model.FixedClient{{Server: "https://[fd00::1]:2383, https://[fd00::2]:2383", Hosts: steptest.Hosts("cp1 cp2"),
+		Needs: model.MostHosts, Separate: true}}
+	for id, want := range map[model.HostID]string{"cp1": "[a listener on port 2383]", "w1": "[]"} {
+		c.seen.Facts[id] = inspect.Facts{Listeners: []inspect.Listener{{Port: "8443"}, {Port: "2383"}}}
+		if got := lists.Without(mustReturn(c.seen, id), working(c.seen.Have.Hosts[id])); fmt.Sprint(got) != want {
+			t.Errorf("%s: got %v, want %s", id, got, want)
+		}
+	}
 }

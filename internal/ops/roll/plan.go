@@ -157,21 +157,6 @@ func recovered(h *model.Host, want model.Host) {
 	}
 }
 
-// holdsAgain counts a host among those that can hold the virtual IP of the operator's Keepalived or kube-vip, if it could before the roll.
-func holdsAgain(c *model.Cluster, id model.HostID, before observe.BeforeRoll) {
-	if slices.Contains(before.Working, kubeVIP) {
-		c.Edit(id, func(h *model.Host) { h.KubeVIP.Running = true })
-	}
-
-	could := slices.Contains(before.Working, ownKeepalived) && slices.Contains(before.Working, endpointListener)
-	c.Fixed = lists.Map(c.Fixed, func(client model.FixedClient) model.FixedClient {
-		if could && client.Needs == model.AnyNode {
-			client.Hosts = client.Hosts.With(id)
-		}
-		return client
-	})
-}
-
 // uncordoned returns the observation with the nodes in progress back in service, as they are before any later stage drains a node.
 func (r *Roll) uncordoned() *observe.Observation {
 	ob := *r.seen
@@ -233,7 +218,8 @@ func (r *Roll) turn(id model.HostID) turn {
 	}
 
 	_, begun := r.record.Current[id]
-	disturbs := plan.Disturbance{Reboots: r.Reboot != Never, RunsScript: r.hasScript(), MayRepair: r.Script != "" || begun}
+	reboots := r.Reboot != Never || r.Recipe.Migrates // a migration restarts the node's services, and needs a reboot later
+	disturbs := plan.Disturbance{Reboots: reboots, RunsScript: r.hasScript(), MayRepair: r.Script != "" || begun}
 	return turn{Host: precond.On(id, &model.Host{}), title: strings.Join(lists.Without(parts, []string{""}), ", "), disturbs: disturbs}
 }
 

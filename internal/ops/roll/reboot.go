@@ -5,11 +5,13 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/run"
@@ -53,20 +55,19 @@ func (r *Roll) wouldComeBack(ctx context.Context, id model.HostID) error {
 		return nil
 	}
 
-	r.examining.Lock()
-	defer r.examining.Unlock()
-	ob := r.seen // recheck has just refreshed it for a critical host
-	if !critical {
-		var err error
-		ob, err = r.Engine.Observe(ctx)
-		if err != nil {
-			return err
+	ob := *r.seen  // the other hosts of the batch share the original
+	if !critical { // otherwise, recheck has just observed it
+		facts := inspect.Probe(ctx, r.Hosts[id], ob.Goal, id, inspect.MostTime)
+		if facts.Err != nil {
+			return facts.Err
 		}
+		ob.Facts = maps.Clone(ob.Facts)
+		ob.Facts[id] = facts
 	}
 
 	reboot := r.turn(id)
 	reboot.disturbs = plan.Disturbance{Reboots: true}
-	return r.CheckStep(ctx, ob, reboot)
+	return r.CheckStep(ctx, &ob, reboot)
 }
 
 // reboot moves a host's clients away, reboots it, and waits until it responds with another boot ID.

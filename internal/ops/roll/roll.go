@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"quorate.dev/quorate/internal/client/traffic"
@@ -60,8 +59,6 @@ type Roll struct {
 
 	record observe.Roll
 	seen   *observe.Observation
-	// examining serializes the observations that the hosts of a batch make before their reboots.
-	examining sync.Mutex
 }
 
 // StoppedError means that a host in progress has failed.
@@ -152,7 +149,7 @@ func (r *Roll) begin(ctx context.Context, st plan.Stage) error {
 			return err
 		}
 		r.record.Current[id] = observe.BeforeRoll{BootID: is.boot, Cordoned: r.seen.API.Nodes[id].Cordoned, CgroupV1: r.seen.Facts[id].CgroupV1,
-			Working: working(r.seen, id), Pending: lists.Map(steps[id], func(a plan.About) string { return a.Kind })}
+			Working: mustReturn(r.seen, id), Pending: lists.Map(steps[id], func(a plan.About) string { return a.Kind })}
 	}
 	return r.store(ctx)
 }

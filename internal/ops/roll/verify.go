@@ -56,24 +56,15 @@ func (r *Roll) verify(ctx context.Context, ids []model.HostID, waiting func(erro
 	return err
 }
 
-// These are stored in the roll's record.
-const (
-	kubeVIP          = "kube-vip"
-	ownKeepalived    = "a keepalived process"
-	endpointListener = "a listener on the endpoint's port"
-)
-
 // working lists what works on a host. etcd's health check is a linearizable read, so a member passes it only once it has caught up.
-func working(ob *observe.Observation, id model.HostID) (out []string) {
-	h := ob.Have.Hosts[id]
+func working(h model.Host) (out []string) {
 	for v := range model.NumComponents {
 		if h.Runs(v) {
 			out = append(out, v.String())
 		}
 	}
 	for what, is := range map[string]bool{"a healthy etcd member": h.Etcd.Healthy.Is(true), "a ready API server": h.Ready.Is(true),
-		"a Ready node": h.Node.Ready.Is(true), kubeVIP: h.KubeVIP.Running, "a candidate for the virtual IP": h.Carries(),
-		ownKeepalived: ob.Facts[id].Keepalived, endpointListener: ob.ListensForEndpoint(ob.Goal, id)} {
+		"a Ready node": h.Node.Ready.Is(true), kubeVIP: h.KubeVIP.Running, "a candidate for the virtual IP": h.Carries()} {
 		if is {
 			out = append(out, what)
 		}
@@ -84,7 +75,7 @@ func working(ob *observe.Observation, id model.HostID) (out []string) {
 // serves returns what a host still lacks. A Node stays Ready throughout a short reboot, so it must also report the current boot.
 func serves(ob *observe.Observation, id model.HostID, before observe.BeforeRoll, boot string) error {
 	h := ob.Have.Hosts[id]
-	switch missing := lists.Without(before.Working, working(ob, id)); {
+	switch missing := lists.Without(before.Working, append(working(h), unmanaged(ob.Facts[id])...)); {
 	case !h.Up():
 		return fmt.Errorf("%s could not be queried: %s", id, h.Reached.Why())
 	case len(missing) > 0:

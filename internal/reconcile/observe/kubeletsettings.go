@@ -49,6 +49,9 @@ func (o *Observation) noteKubeletSettings(c *model.Cluster, g *goal.Goal) {
 	for _, id := range nodes {
 		is := o.Facts[id].KubeletSettings
 		failing := unfinished && is.Changed && !works(id) && !repairing
+		if repairing && o.kubeletHarm(g, id) != "" {
+			due[id] = nil
+		}
 		if len(due[id]) > 0 || is.Unverified || failing {
 			shared := len(lists.Without(due[id], kubeletconfig.OfHost(g.File, string(id)))) == len(due[id])
 			c.Edit(id, func(h *model.Host) {
@@ -71,13 +74,21 @@ func (o *Observation) kubeletHarm(g *goal.Goal, id model.HostID) string {
 	return ""
 }
 
-// kubeletTrialNote says what new settings for adopted kubelets can cost.
-func (o *Observation) kubeletTrialNote() []string {
+// kubeletSettingsNote says what new settings for running kubelets can cost.
+func (o *Observation) kubeletSettingsNote() []string {
+	const cost = "a kubelet that restarts with new settings stops the pods that no longer fit them, regardless of PodDisruptionBudgets; "
 	for _, h := range o.Have.Hosts {
 		if !h.KubeletSettings.Due.IsEmpty() {
-			return []string{"the kubelets restart without a drain, and stop pods that no longer fit their settings, regardless of " +
-				"PodDisruptionBudgets; the first adopted node on which that happens gets its old settings back, and apply stops"}
+			return []string{cost + "the first adopted node on which that happens gets its old settings back, and apply stops"}
 		}
+	}
+
+	if len(o.API.Stored.File) == 0 {
+		return nil
+	}
+	was, now := o.kubeletFlagsInFiles(o.Goal)
+	if len(o.editedKubeletFields(o.Goal, nil)) > 0 || !reflect.DeepEqual(was.all(), now.all()) {
+		return []string{cost + "quorate does not check for that on the nodes that it has set up"}
 	}
 	return nil
 }

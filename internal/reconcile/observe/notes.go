@@ -26,7 +26,7 @@ func (o *Observation) Notes() []string {
 
 // ChangeNotes returns additional notes for a plan that has steps.
 func (o *Observation) ChangeNotes() []string {
-	return slices.Concat(o.rollbackNote(), o.tunnels(), o.emptyEtcd(), o.knownFlaws(), o.kubeVIPFailover(), o.kubeletTrialNote())
+	return slices.Concat(o.rollbackNote(), o.tunnels(), o.emptyEtcd(), o.knownFlaws(), o.kubeVIPFailover(), o.kubeletSettingsNote())
 }
 
 // knownFlaws warns before a cluster is created with a vulnerable or unmaintained component.

@@ -111,6 +111,9 @@ func (j *judge) verdict(steps []Step) (Risk, []string) {
 	if r2 > r1 || r2 == r1 && len(says1) == 0 {
 		return r2, says2
 	}
+	if lasting := after.API && len(after.Clients) < len(j.before.Clients); lasting {
+		return r1, append(says1, says2...)
+	}
 	return r1, says1
 }
 

@@ -143,3 +143,17 @@ func TestKubeletSettingsWaitForTheOtherControlPlaneNodes(t *testing.T) {
 		t.Errorf("cp2 is not changed after the repair:\n%s", p.Text())
 	}
 }
+
+func TestKubeletSettingsReachABrokenControlPlaneNodeFirst(t *testing.T) {
+	have, want := steptest.Adopted(steptest.MadeBy(steptest.KubeadmOutside, "cp1 cp2 cp3", ""),
+		steptest.WantBy(steptest.KubeadmOutside, "cp1 cp2 cp3", ""))
+	for _, id := range have.IDs() {
+		have.Edit(id, func(h *model.Host) { h.KubeletSettings.Due = model.SetOf("maxPods") })
+	}
+	have.Edit("cp2", func(h *model.Host) { h.Ready = model.Is(false) })
+
+	steps := run.SettingsFirst(func(_, _ model.Cluster) []plan.Step { return nil })(have, want)
+	if got := steps[0].About().Host; got != "cp2" {
+		t.Errorf("the first is %s, which waits for cp2", got)
+	}
+}

@@ -40,7 +40,8 @@ func (s Settings) Harm(files []edit.File, flags edit.Flags) error {
 		will = cmp.Or(will, setting.unset)
 
 		if was != "" && path.Clean(will) != path.Clean(was) {
-			return fmt.Errorf("the cluster file changes the kubelet's %s (--%s) from %q to %q, which %s; remove that setting from the file",
+			return fmt.Errorf("the cluster file changes the kubelet's %s (--%s) from %q to %q, which %s; remove that setting from the file; "+
+				"or first make that change on the node yourself",
 				setting.field, setting.flag, was, will, setting.harm)
 		}
 	}

@@ -138,7 +138,8 @@ func SettingsFirst(rule plan.Rule) plan.Rule {
 			h := have.Hosts[r.ID]
 			runs, rendered := h.Runs(model.Kubelet), !r.Want.Components[model.Kubelet].Disk.Is(service.AsFound)
 			waits := runs && rendered || proceeds && (runs || rendered)
-			if h.KubeletSettings.Unverified || waits && len(have.Serving()) > 0 {
+			awaited := controlPlaneDown(&h) && next.othersServe(have) != nil
+			if h.KubeletSettings.Unverified || (waits && !awaited && len(have.Serving()) > 0) {
 				steps[i] = plan.Hold(r, next.awaited(have))
 			}
 		}
@@ -169,6 +170,8 @@ func nextToConfigure(have, want model.Cluster) (next ConfigureKubelet, found boo
 			rank = 3
 		case down || h.LeftOut != "":
 			rank = 6
+		case controlPlaneDown(&h): // the settings may be its repair, for which the other control plane nodes wait
+			rank = 4
 		}
 		if !found || rank < best {
 			next, found, best = ConfigureKubelet{Host: precond.HostOf(want, id), due: h.KubeletSettings.Due}, true, rank
