@@ -2,6 +2,7 @@ package recording
 
 import (
 	"bytes"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -35,9 +36,10 @@ type source struct{ keyFile, knownHostsFile string }
 func Record(t *testing.T, stem, file, keyFile, knownHostsFile string, commands []string) {
 	t.Helper()
 	local := strings.NewReplacer(filepath.Dir(file)+"/", "")
+	login := strings.NewReplacer(filepath.Base(keyFile), "ssh.key", filepath.Base(knownHostsFile), "known_hosts")
+	text := login.Replace(local.Replace(string(testenv.ReadFile(t, file))))
 	index, _ := os.ReadFile(filepath.Join(testenv.Must(os.UserCacheDir()), ownIndex)) // absent until a cluster needs quorate-lb
-	r := &Recording{At: time.Now(), File: local.Replace(string(testenv.ReadFile(t, file))), Commands: commands, OwnIndex: string(index),
-		live: &source{keyFile, knownHostsFile}}
+	r := &Recording{At: time.Now(), File: text, Commands: commands, OwnIndex: string(index), live: &source{keyFile, knownHostsFile}}
 
 	transcript := r.transcript(t, r.prepare(t))
 
@@ -72,7 +74,7 @@ func Replay(t *testing.T, stem string) (transcript string) {
 	return transcript
 }
 
-// prepare gives quorate a home directory that has only the cluster file, and returns it.
+// prepare gives quorate a home directory that has only the cluster file and the files that it names, and returns it.
 func (r *Recording) prepare(t *testing.T) string {
 	dir := t.TempDir()
 	for _, name := range []string{"HOME", "XDG_CACHE_HOME", "XDG_STATE_HOME"} {
@@ -83,6 +85,9 @@ func (r *Recording) prepare(t *testing.T) string {
 	if r.OwnIndex != "" {
 		testenv.CreateFile(t, filepath.Join(testenv.Must(os.UserCacheDir()), ownIndex), r.OwnIndex, 0o644)
 	}
+	key := encode("PRIVATE KEY", testenv.Must(x509.MarshalPKCS8PrivateKey(standInEC())))
+	testenv.WriteFile(t, filepath.Join(dir, "ssh.key"), key, 0o600)
+	testenv.WriteFile(t, filepath.Join(dir, "known_hosts"), "", 0o600)
 	file := testenv.WriteFile(t, filepath.Join(dir, "cluster.yaml"), r.File, 0o644)
 	testenv.Check(t, os.Chtimes(file, r.At, r.At))
 	return dir
