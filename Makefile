@@ -19,7 +19,7 @@ QUORATE := bin/quorate
 
 .DEFAULT_GOAL := help
 .PHONY: help setup build artifacts image demo demo-down soak drill lint bench bench-faults bench-lb bench-vip recordings versions release clean
-.PHONY: site pictures testsum test test-changed test-stale test-all test-release scenario scenarios unproven stale-warning
+.PHONY: site pictures testsum test test-changed test-stale test-all test-release test-search scenario scenarios unproven stale-warning
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -81,6 +81,9 @@ test-all: setup artifacts testsum ## lint, unit tests and the lives of six kinds
 test-release: setup artifacts testsum ## make test-all, all combinations, crash trials, drills and fuzzing; resumes and shards likewise
 	@$(TEST) $(UNIT) '$(E2E) -json -record -resume -select release $(PART)'
 
+test-search: ## kills, drills, the soak test and fuzzing in turn, with new seeds, for MINUTES=60; NAME="soak" selects some
+	@hack/search.sh $(or $(MINUTES),60) $(or $(NAME),trials-sample drill-sample soak fuzz)
+
 scenario: setup artifacts ## run the scenarios or tiers NAME="upgrade heal" with their full log
 	@QUORATE_TEST_STRICT=1 $(E2E) -v -record -select '$(or $(NAME),$(error NAME is not set; make scenarios lists the names))'
 
@@ -123,7 +126,9 @@ ifndef NAME
 	@go test -tags record -count=1 -timeout 0 -run '^TestRecord$$' ./test/replay
 endif
 	@QUORATE_TEST_STRICT=1 $(E2E) -v -record -recordings -select '$(or $(NAME),$(RECORDED))'
-	@go test ./test/replay
+	@codes() { grep '^exit ' test/replay/testdata/commands/*.txt; }; live=$$(codes); \
+		go test ./test/replay -run TestCommands -update; \
+		diff <(echo "$$live") <(codes) || { echo "these commands exit differently in a replay than on the lab" >&2; exit 1; }
 
 versions: ## update the Kubernetes and etcd version data: newest patches, removed feature gates, kinds and flags, components of a new minor version
 	@hack/versions.sh

@@ -2,6 +2,9 @@
 // that were recorded from a real cluster, so it needs no lab. `make recordings`
 // records them again; `zstdcat testdata/cluster.json.zst` shows them.
 //
+// testdata/commands has a recording of each layout and accident, with the transcript
+// of the commands that package recording replays against it.
+//
 // Record again when inspection needs a section that the recording lacks, or
 // after a deliberate change to what quorate writes to hosts. If only the plan of
 // the healthy cluster fails, the change under test would restart users' services.

@@ -15,7 +15,7 @@ import (
 
 const module = "quorate.dev/quorate/"
 
-// name is a package-level name, or that of a method.
+// name is a package-level name, or that of a method after a dot.
 type name struct{ dir, name string }
 
 // use is a name in the source.
@@ -83,13 +83,17 @@ func (x *Index) add(tree fs.FS, file string) error {
 
 func (x *Index) addDeclarations(tree fs.FS, parsed *ast.File, span func(ast.Node) Block) {
 	dir := path.Dir(span(parsed).File)
-	declare := func(id *ast.Ident, n ast.Node, embeds []string) {
-		x.declared[name{dir, id.Name}] = append(x.declared[name{dir, id.Name}], declaration{span(n), embeds})
+	declare := func(id string, n ast.Node, embeds []string) {
+		x.declared[name{dir, id}] = append(x.declared[name{dir, id}], declaration{span(n), embeds})
 	}
 
 	for _, d := range parsed.Decls {
 		if f, ok := d.(*ast.FuncDecl); ok && dir == suite {
-			declare(f.Name, f, nil)
+			id := f.Name.Name
+			if f.Recv != nil {
+				id = "." + id
+			}
+			declare(id, f, nil)
 		}
 		group, ok := d.(*ast.GenDecl)
 		if !ok {
@@ -98,10 +102,10 @@ func (x *Index) addDeclarations(tree fs.FS, parsed *ast.File, span func(ast.Node
 		for _, spec := range group.Specs {
 			switch s := spec.(type) {
 			case *ast.TypeSpec:
-				declare(s.Name, s, nil)
+				declare(s.Name.Name, s, nil)
 			case *ast.ValueSpec:
 				for _, id := range lists.Where(s.Names, func(id *ast.Ident) bool { return id.Name != "_" }) {
-					declare(id, s, append(embedded(tree, dir, group.Doc), embedded(tree, dir, s.Doc)...))
+					declare(id.Name, s, append(embedded(tree, dir, group.Doc), embedded(tree, dir, s.Doc)...))
 				}
 			}
 		}
@@ -145,6 +149,7 @@ func (x *Index) addUses(parsed *ast.File, span func(ast.Node) Block) {
 			if pkg, ok := n.X.(*ast.Ident); ok && imports[pkg.Name] != "" {
 				x.uses[file] = append(x.uses[file], use{name{imports[pkg.Name], n.Sel.Name}, span(n).First})
 			}
+			n.Sel.Name = "." + n.Sel.Name // for its own visit, which follows
 		case *ast.CompositeLit:
 			if file != table || len(n.Elts) == 0 {
 				continue

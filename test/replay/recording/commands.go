@@ -45,6 +45,9 @@ func Record(t *testing.T, stem, file, keyFile, knownHostsFile string, commands [
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if len(r.Exchanges) == 0 {
+		t.Fatalf("no command has reached a host:\n%s", transcript)
+	}
 	r.rewrite(local.Replace)
 	r.rewrite(removeSecrets)
 	testenv.CreateFile(t, stem+TranscriptSuffix, local.Replace(transcript), 0o644)
@@ -66,10 +69,14 @@ func Replay(t *testing.T, stem string) (transcript string) {
 	r.rewrite(r.keys.collect)
 
 	dir := r.prepare(t)
+	defer func() { // quorate leaves its etcd clients open until the process exits, for which synctest panics
+		if p := recover(); p != nil && !strings.Contains(fmt.Sprint(p), "blocked goroutines remain") {
+			panic(p)
+		}
+	}()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(r.At))
 		transcript = r.transcript(t, dir)
-		time.Sleep(time.Hour) // until the commands' remaining goroutines have timed out
 	})
 	return transcript
 }

@@ -53,6 +53,7 @@ type recordedHost struct {
 
 	mu      sync.Mutex
 	servers []io.Closer
+	closed  bool
 }
 
 func (h *recordedHost) Name() string { return cmp.Or(h.config.Name, h.config.Address) }
@@ -132,11 +133,22 @@ func (h *recordedHost) WriteFiles(context.Context, []host.File) ([]string, error
 
 func (h *recordedHost) Upload(context.Context, host.Blob, string) (int64, error) { return 0, errWrite }
 
+func (h *recordedHost) closeLater(server io.Closer) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.closed {
+		return fs.ErrClosed
+	}
+	h.servers = append(h.servers, server)
+	return nil
+}
+
 func (h *recordedHost) Close() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	errs := lists.Map(h.servers, io.Closer.Close)
 	h.servers = nil
+	h.closed = true
 	if h.real != nil {
 		errs = append(errs, h.real.Close())
 	}

@@ -42,9 +42,9 @@ func (h *recordedHost) Dial(ctx context.Context, network, addr string) (net.Conn
 		GetCertificate:   func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return h.recording.keys.reissued(string(e.Body)) },
 		VerifyConnection: upstream.actAs,
 	}}
-	h.mu.Lock()
-	h.servers = append(h.servers, server)
-	h.mu.Unlock()
+	if err := h.closeLater(server); err != nil {
+		return nil, err
+	}
 
 	listener := bufconn.Listen(64 << 10)
 	go func() { _ = server.ServeTLS(listener, "", "") }() // it ends with ErrServerClosed
