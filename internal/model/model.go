@@ -195,6 +195,8 @@ type KubeletSettings struct {
 	Failing bool
 	// Harm is the reason why the kubelet must not get the settings that are due, or "".
 	Harm string
+	// Repairing means that the API is down or etcd is being recovered, so Harm must not block the plan.
+	Repairing bool
 }
 
 // LocalLBs are the components that can be a node-local load balancer.

@@ -25,9 +25,11 @@ swap_at_boot=$(
 	exec 2>/dev/null
 	grep -qw swap /etc/fstab || exit
 	timeout 3 systemctl show -p ExecStartPre $UNIT_KUBELET | grep -q swapoff && exit
-	timeout 3 systemctl list-unit-files '*.swap' swap.target | grep -qw masked && exit
+	masked() { timeout 3 systemctl is-enabled "$1" | grep -qx masked; }
+	masked swap.target && exit
 	awk '$1 !~ /^#/ && $3 == "swap" && $4 !~ /noauto/ { print $1 }' /etc/fstab | while read -r device; do
-		if [ -e "$device" ] || [ -e "$(timeout 3 findfs "$device")" ]; then echo "$device"; fi
+		case $device in UUID=*) device=/dev/disk/by-uuid/${device#*=} ;; *=*) device=$(timeout 3 findfs "$device") ;; esac
+		if [ -e "$device" ] && ! masked "$(systemd-escape --path "$device").swap"; then echo "$device"; fi
 	done
 )
 if [ -n "$swap_at_boot$(sed 1d /proc/swaps 2>/dev/null)" ]; then

@@ -182,7 +182,7 @@ func TestOnlyTheControlPlanesListenersMustReturn(t *testing.T) {
 	c.seen.Goal.File.Spec.LoadBalancer.Kind = spec.ExternalBalancer
 	c.seen.Have.Fixed = []model.FixedClient{{Server: "https://[fd00::1]:2383, https://[fd00::2]:2383", Hosts: steptest.Hosts("cp1 cp2"),
 		Needs: model.MostHosts, Separate: true}}
-	for id, want := range map[model.HostID]string{"cp1": "[a listener on port 2383]", "w1": "[]"} {
+	for id, want := range map[model.HostID]string{"cp1": "[a listener on port 8443 a listener on port 2383]", "w1": "[]"} {
 		c.seen.Facts[id] = inspect.Facts{Listeners: []inspect.Listener{{Port: "8443"}, {Port: "2383"}}}
 		if got := lists.Without(mustReturn(c.seen, id), working(c.seen.Have.Hosts[id])); fmt.Sprint(got) != want {
 			t.Errorf("%s: got %v, want %s", id, got, want)

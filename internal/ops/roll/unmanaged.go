@@ -33,8 +33,11 @@ var serverPort = regexp.MustCompile(`:(\d+)/?(,|$)`)
 // depend on: another listener may belong to a pod that the drain evicts.
 func mustReturn(ob *observe.Observation, id model.HostID) []string {
 	var needed, servers []string
-	if ob.Facts[id].Keepalived && ob.ListensForEndpoint(ob.Goal, id) {
+	listens, keepalived := ob.ListensForEndpoint(ob.Goal, id), ob.Facts[id].Keepalived
+	if listens && keepalived {
 		needed = append(needed, ownKeepalived)
+	}
+	if listens && (keepalived || !ob.Have.Hosts[id].Roles.Has(model.Worker)) {
 		servers = append(servers, ob.Goal.File.Spec.ControlPlaneEndpoint)
 	}
 	for _, client := range ob.Have.Fixed {

@@ -57,7 +57,7 @@ func (o *Observation) fixedClients(g *goal.Goal, c *model.Cluster) {
 	}
 	for _, w := range o.API.Workloads.Fixed {
 		server := net.JoinHostPort(strings.Trim(w.Host, "[]"), cmp.Or(w.Port, "443"))
-		client := model.FixedClient{Name: w.Workload, Server: server, Blocks: true, Separate: w.Port != g.Layout.APIServer.Port}
+		client := model.FixedClient{Name: w.Workload, Server: server, Blocks: true, Separate: cmp.Or(w.Port, "443") != g.Layout.APIServer.Port}
 		if id := o.controlPlaneAt(g, server); id != "" {
 			client.Hosts = model.SetOf(id)
 		}

@@ -49,14 +49,11 @@ func (o *Observation) noteKubeletSettings(c *model.Cluster, g *goal.Goal) {
 	for _, id := range nodes {
 		is := o.Facts[id].KubeletSettings
 		failing := unfinished && is.Changed && !works(id) && !repairing
-		if repairing && o.kubeletHarm(g, id) != "" {
-			due[id] = nil
-		}
 		if len(due[id]) > 0 || is.Unverified || failing {
 			shared := len(lists.Without(due[id], kubeletconfig.OfHost(g.File, string(id)))) == len(due[id])
 			c.Edit(id, func(h *model.Host) {
 				h.KubeletSettings = model.KubeletSettings{Due: model.SetOf(due[id]...), Unverified: is.Unverified, Tried: tried && shared,
-					Failing: failing, Harm: o.kubeletHarm(g, id)}
+					Failing: failing, Harm: o.kubeletHarm(g, id), Repairing: repairing}
 			})
 		}
 	}

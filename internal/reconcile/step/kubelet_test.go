@@ -113,6 +113,11 @@ func TestHarmfulKubeletSettingBlocksThePlan(t *testing.T) {
 	if p := plan.Make(have, want, step.Rules()); len(p.Blocked) == 0 || !strings.Contains(p.Text(), "it stops the static pods") {
 		t.Errorf("the plan is not blocked:\n%s", p.Text())
 	}
+
+	have.Edit("cp1", func(h *model.Host) { h.KubeletSettings.Repairing = true })
+	if p := plan.Make(have, want, step.Rules()); len(p.Blocked) > 0 || len(p.Deferred) == 0 {
+		t.Errorf("during a repair, the setting is not deferred:\n%s", p.Text())
+	}
 }
 
 func TestKubeletSettingsWaitForTheOtherControlPlaneNodes(t *testing.T) {

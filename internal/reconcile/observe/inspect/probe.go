@@ -148,11 +148,11 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	if g.Host(id).Services[model.Kubelet].IsAdopted() && kubeletconfig.InFile(g.File) {
 		vars["KUBELET_SETTINGS"] = []string{"yes"}
 	}
-	vars["SYSCTLS"] = slices.Collect(maps.Keys(g.Host(id).System.Sysctls))
+	vars["SYSCTLS"] = slices.Sorted(maps.Keys(g.Host(id).System.Sysctls))
 	vars["NEEDS"] = lists.Map(g.NeedsOf(id), func(n goal.Need) string { return n.Command })
 	var b strings.Builder
-	for k, v := range vars {
-		fmt.Fprintf(&b, "%s='%s'\n", k, strings.Join(v, " "))
+	for _, k := range slices.Sorted(maps.Keys(vars)) {
+		fmt.Fprintf(&b, "%s='%s'\n", k, strings.Join(vars[k], " "))
 	}
 	return b.String()
 }

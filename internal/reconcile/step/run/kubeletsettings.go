@@ -49,6 +49,8 @@ func (s ConfigureKubelet) Need(c model.Cluster) error {
 	switch err := s.Reach(c); {
 	case err != nil, h.KubeletSettings.Unverified:
 		return err
+	case h.KubeletSettings.Harm != "" && h.KubeletSettings.Repairing:
+		return plan.CauseError{Host: s.ID, What: h.KubeletSettings.Harm}
 	case h.KubeletSettings.Harm != "":
 		return precond.Operator(h.KubeletSettings.Harm)
 	case h.KubeletSettings.Failing && !h.Runs(model.Kubelet):
@@ -128,7 +130,7 @@ func SettingsFirst(rule plan.Rule) plan.Rule {
 		}
 		first := have.Hosts[next.ID]
 		settings := first.KubeletSettings
-		proceeds := first.Up() && first.LeftOut == "" && next.othersServe(have) == nil &&
+		proceeds := first.Up() && first.LeftOut == "" && settings.Harm == "" && next.othersServe(have) == nil &&
 			(settings.Unverified || first.Runs(model.Kubelet) && !(settings.Failing && settings.Due.IsEmpty()))
 		for i, s := range steps {
 			r, is := s.(Step)
