@@ -1,5 +1,7 @@
 # The default linters. hack/lint.sh says which code they apply to.
 version: "2"
+run:
+  allow-serial-runners: true
 linters:
   default: standard
   exclusions:

@@ -126,9 +126,9 @@ ifndef NAME
 	@go test -tags record -count=1 -timeout 0 -run '^TestRecord$$' ./test/replay
 endif
 	@QUORATE_TEST_STRICT=1 $(E2E) -v -record -recordings -select '$(or $(NAME),$(RECORDED))'
-	@codes() { grep '^exit ' test/replay/testdata/commands/*.txt; }; live=$$(codes); \
+	@codes() { grep -oE '^exit .*|"check":"[^"]*"|^[0-9]+ stages?, .*' test/replay/testdata/commands/*.txt; }; live=$$(codes); \
 		go test ./test/replay -run TestCommands -update; \
-		diff <(echo "$$live") <(codes) || { echo "these commands exit differently in a replay than on the lab" >&2; exit 1; }
+		diff <(echo "$$live") <(codes) || { echo "the replay differs from the lab in these results" >&2; exit 1; }
 
 versions: ## update the Kubernetes and etcd version data: newest patches, removed feature gates, kinds and flags, components of a new minor version
 	@hack/versions.sh

@@ -46,7 +46,9 @@ printf 'Filename Type Size Used Priority\n/swap.img file 1024 0 -2\n' >/run/swap
 	c.record(t, "adopted swap")
 	c.roll(t, "w1", "--reboot", "always").want(t, 3).says(t, found.Problem)
 	c.plan(t).says(t, "deferred", found.Problem, found.Fix)
-	c.on(t, "w1", `umount /proc/swaps; mv /root/kubelet.yaml /var/lib/kubelet/config.yaml`)
+	c.on(t, "w1", `umount /proc/swaps; touch /swap.img; echo '/swap.img none swap sw 0 0' >>/etc/fstab`)
+	c.roll(t, "w1", "--reboot", "always").want(t, 3).says(t, "/etc/fstab turns on swap at boot")
+	c.on(t, "w1", `sed -i /swap.img/d /etc/fstab; rm /swap.img; mv /root/kubelet.yaml /var/lib/kubelet/config.yaml`)
 	c.converge(t)
 	c.diagnosed(t, "", "")
 }

@@ -106,10 +106,11 @@ systemctl is-active -q containerd pod-routes`)
 	}
 }
 
-// foundLeftovers prints anything of the cluster that remains on a removed adopted host.
+// foundLeftovers prints anything of the cluster that remains on a removed adopted host. The directory programs has the binaries that an
+// upgrade has replaced, whose code contains the words by which keys are found.
 const foundLeftovers = `cd /etc/kubernetes && ls -d *.conf pki manifests /etc/quorate /var/lib/etcd/member /var/lib/kubelet/* 2>/dev/null || true
 crictl pods -q; systemctl is-active kubelet kube-nginx | grep -x active || true; nft list tables | grep -w kube-proxy || true
-grep -rlE 'PRIVATE KEY|client-key-data' /etc/kubernetes /var/lib/quorate 2>/dev/null || true
+grep -rlE --exclude-dir=programs 'PRIVATE KEY|client-key-data' /etc/kubernetes /var/lib/quorate 2>/dev/null || true
 grep quorate /etc/hosts || true; ss -Hltn | awk '$4 ~ /:(6443|2379|2380|10250|8443)$/'`
 
 // testAdoptEndpoint joins a control plane node and a worker to an adopted cluster through its existing endpoint.

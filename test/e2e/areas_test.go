@@ -28,6 +28,7 @@ var (
 	rolling     = area{"internal/ops/roll/", "internal/ops/gate/"}
 	recipes     = area{"internal/ops/roll/recipe/"}
 	labs        = area{"internal/lab/"}
+	demo        = area{"internal/lab/", "Makefile", "hack/setup.sh", "hack/demo"}
 	accepting   = area{"internal/ops/acceptance/", "internal/cli/acceptance"}
 	packaging   = area{"hack/release/"}
 )

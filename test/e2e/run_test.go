@@ -5,6 +5,7 @@ package e2e
 import (
 	"flag"
 	"fmt"
+	"os"
 	"path/filepath"
 	"reflect"
 	"runtime"
@@ -76,9 +77,13 @@ func TestScenarios(t *testing.T) {
 	if len(chosen) == 0 {
 		return
 	}
+	timed := len(chosen.Tier(schedule.Benchmark)) > 0
 	r := &runner{commit: commitToRecord(t)}
-	setUp(t, r.commit != "")
-	if r.commit != "" {
+	setUp(t, r.commit != "" && !timed)
+	if r.commit != "" && !repository.Current(schedule.Pass{Commit: r.commit}) {
+		t.Fatal("the code has changed since this run began; start it again")
+	}
+	if r.commit != "" && !timed {
 		r.meter = newMeter(t)
 	}
 	defer r.discard(t)
@@ -114,7 +119,7 @@ func choose(t *testing.T, record schedule.Record) schedule.List {
 	}
 	if *resume {
 		unproven := all.Unproven(record, repository.Changed).Names()
-		chosen = chosen.Where(func(s schedule.Scenario) bool {
+		chosen = chosen.LivesWhere(func(s schedule.Scenario) bool { // a step may fail only after the ones before it
 			otherVersion := !s.Pinned && record[s.Name].Kubernetes != kubernetes
 			return otherVersion || slices.Contains(unproven, s.Name)
 		})
@@ -138,6 +143,10 @@ func list(chosen schedule.List, record schedule.Record) {
 // commitToRecord is the commit under test, or "" if passes are not to be recorded.
 func commitToRecord(t *testing.T) string {
 	if !*recording || raceBuild { // the record's durations are those of an ordinary build
+		return ""
+	}
+	if os.Getenv("QUORATE_E2E_DRILLS")+os.Getenv("QUORATE_E2E_FAR_TO") != "" {
+		fmt.Println("e2e: passes are not recorded, because the environment shortens scenarios")
 		return ""
 	}
 	head, err := repository.Head()

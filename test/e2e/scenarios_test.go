@@ -270,7 +270,7 @@ var scenarios = []scenario{
 	{"vm-reboot", inRelease, 900, hosts(1, 1, "--vm", vmsThatFit), nil, testMachines, labs},
 	{"vm-roll", inRelease, 1600, hosts(1, 0, "--vm", "1", "--packages", "grub-pc-bin"), nil, testRollMachine, recipes},
 	{"vm-adopt", inRelease, 900, hosts(1, 1, "--vm", vmsThatFit), nil, testMachinesAdopted, adoption},
-	{"vm-demo", inRelease, 1600, hosts(1, 0, "--vm", "1", "--packages", demoPackages), nil, testDemoInMachine, labs},
+	{"vm-demo", inRelease, 1600, hosts(1, 0, "--vm", "1", "--packages", demoPackages), nil, testDemoInMachine, demo},
 	{"vm-acceptance", inRelease, 1800, hosts(3, 0, "--vm", "1").on(upgradeTo).needing(kvm("acceptance")), nil, testAcceptanceMachine, accepting},
 	{"acceptance", inRelease, 540, hosts(3, 0).on(upgradeTo), nil, testAcceptance, accepting},
 	{"acceptance-adopt", inRelease, 900, hosts(3, 1).on(upgradeFrom), nil, testAcceptanceAdopted, accepting},

@@ -18,7 +18,7 @@ import (
 // TestSoak runs the sequences of a seed, each as a numbered subtest on a lab of its own. It always logs a report.
 func TestSoak(t *testing.T) {
 	seed := testenv.Seed(t)
-	setUp(t)
+	setUp(t, false)
 	holdIfInterrupted := cleanUpOnSignal()
 	var report plain.Table
 	report.Row("SEQUENCE", "RESULT", "TIME", "CLUSTER", "HISTORY", "SERVER", "WRITES", "REPORTED", "RESTORED", "POD", "ONTO", "ACTIONS")

@@ -45,6 +45,14 @@ func (l List) Where(match func(Scenario) bool) List {
 	return slices.DeleteFunc(slices.Clone(l), func(s Scenario) bool { return !match(s) })
 }
 
+// LivesWhere selects the scenarios that match, and those that share a cluster with one.
+func (l List) LivesWhere(match func(Scenario) bool) List {
+	matching := l.Where(match)
+	return l.Where(func(s Scenario) bool {
+		return slices.ContainsFunc(matching, func(other Scenario) bool { return other.Life == s.Life })
+	})
+}
+
 // Budget returns the sum of all budgets.
 func (l List) Budget() (sum time.Duration) {
 	for _, s := range l {

@@ -98,9 +98,12 @@ func TestCurrent(t *testing.T) {
 	}
 }
 
-func TestShardsKeepLivesTogether(t *testing.T) {
+func TestLivesStayTogether(t *testing.T) {
 	l := List{{Name: "a", Life: "a", Budget: 4}, {Name: "b", Life: "b", Budget: 3}, {Name: "c", Life: "b", Budget: 3},
 		{Name: "d", Life: "d", Budget: 1}}
+	if got := l.LivesWhere(func(s Scenario) bool { return s.Name == "c" }).Names(); strings.Join(got, " ") != "b c" {
+		t.Errorf("the life of c: got %q", got)
+	}
 	for i, want := range []string{"b c", "a d"} {
 		if got := strings.Join(l.Shard(i+1, 2).Names(), " "); got != want {
 			t.Errorf("shard %d: got %q, want %q", i+1, got, want)

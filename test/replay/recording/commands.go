@@ -60,7 +60,7 @@ func Replay(t *testing.T, stem string) (transcript string) {
 	r, err := read(stem + Suffix)
 	testenv.Check(t, err)
 	r.rewrite(func(text string) string {
-		if removeSecrets(text) != text || strings.Contains(text, "PRIVATE KEY-----") {
+		if removeSecrets(text) != text || anyPrivateKey.MatchString(text) {
 			t.Error("the recording holds a key")
 		}
 		return text

@@ -47,6 +47,9 @@ var (
 	tokenSecret   = regexp.MustCompile(`"token-secret":"[^"]+"`)
 )
 
+// anyPrivateKey finds what removeSecrets has missed: a key's label in plain text, and at each offset in base64.
+var anyPrivateKey = regexp.MustCompile(`PRIVATE KEY-----|UFJJVkFURSBLRVkt|SVZBVEUgS0VZLS0t|UklWQVRFIEtFWS0t`)
+
 func encode(kind string, der []byte) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 }

@@ -74,8 +74,7 @@ func (d *Data) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// respond returns the response to a request. While recording, it calls ask unless it has the response already, so that all commands see
-// the same state.
+// respond returns the response to a request. While recording, it calls ask unless it has the response already.
 func (r *Recording) respond(to Request, ask func() Exchange) Exchange {
 	if e, found := r.find(to); found {
 		return e
@@ -134,6 +133,9 @@ func (r *Recording) write(path string) error {
 	text, err := json.MarshalIndent(r, "", " ")
 	if err != nil {
 		return err
+	}
+	if anyPrivateKey.Match(text) {
+		return fmt.Errorf("%s would hold a private key", path)
 	}
 	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBestCompression))
 	if err != nil {
