@@ -130,26 +130,37 @@ func (w *NodeWatch) follow(ctx context.Context) error {
 	return nil
 }
 
-// stoppedByNode reports whether a pod has failed because of its node, and not because of its own containers, deadline or limits, or of
-// pressure that the node already had.
-func (w *NodeWatch) stoppedByNode(status corev1.PodStatus) bool {
-	switch {
-	case status.Phase != corev1.PodFailed, status.Reason == "", status.Reason == "DeadlineExceeded":
+// stoppedByNode reports whether a pod has ended because of its node, and not because of its own containers, deadline or limits, a
+// deletion, or pressure that the node already had.
+func (w *NodeWatch) stoppedByNode(p corev1.Pod) bool {
+	ended := p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded
+	switch reason := p.Status.Reason; {
+	case reason == "DeadlineExceeded":
 		return false
-	case status.Reason == "Evicted":
-		return strings.Contains(status.Message, "The node ") && !w.UnderPressure()
+	case ended && reason == "Evicted":
+		return strings.Contains(p.Status.Message, "The node ") && !w.UnderPressure()
+	case ended && reason != "":
+		return true
+	case p.DeletionTimestamp != nil, p.Annotations[corev1.MirrorPodAnnotationKey] != "":
+		return false
 	}
-	return true
+
+	// A kubelet that rejects a running pod may lose the reason. It clears the pod's status, stops the containers, and then reports their
+	// exit codes as if they had ended by themselves (Kubernetes issue 127374).
+	cleared := len(p.Status.ContainerStatuses) == 0 && len(w.pods[p.UID].Status.ContainerStatuses) > 0
+	return cleared || (ended && p.Spec.RestartPolicy == corev1.RestartPolicyAlways)
 }
 
 func (w *NodeWatch) update(p corev1.Pod) {
-	w.pods[p.UID] = p
-
-	if w.stoppedByNode(p.Status) && w.running[p.UID] {
+	if w.running[p.UID] && w.stoppedByNode(p) {
+		why := "its events have the reason"
+		if p.Status.Reason != "" {
+			why = p.Status.Reason + ": " + p.Status.Message
+		}
+		w.stopped = append(w.stopped, plain.Line(fmt.Sprintf("the kubelet stopped the pod %s/%s (%s)", p.Namespace, p.Name, why)))
 		delete(w.running, p.UID)
-		w.stopped = append(w.stopped,
-			plain.Line(fmt.Sprintf("the kubelet stopped the pod %s/%s (%s: %s)", p.Namespace, p.Name, p.Status.Reason, p.Status.Message)))
 	}
+	w.pods[p.UID] = p
 }
 
 func (w *NodeWatch) readyStaticPods() (names []string) {

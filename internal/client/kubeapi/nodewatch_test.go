@@ -3,10 +3,12 @@ package kubeapi
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -64,8 +66,8 @@ func TestNodeWatch(t *testing.T) {
 }
 
 func TestOnlyEvictionsForNewPressureCount(t *testing.T) {
-	evicted := func(message string) corev1.PodStatus {
-		return corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted", Message: message}
+	evicted := func(message string) corev1.Pod {
+		return corev1.Pod{Status: corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted", Message: message}}
 	}
 	low, ownLimit := evicted("The node was low on resource: memory."), evicted(`Usage of EmptyDir volume "tmp" exceeds the limit "1Mi".`)
 
@@ -76,5 +78,24 @@ func TestOnlyEvictionsForNewPressureCount(t *testing.T) {
 	w.before.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeMemoryPressure, Status: corev1.ConditionTrue}}
 	if w.stoppedByNode(low) {
 		t.Error("an eviction counts although the pressure is not new")
+	}
+}
+
+func TestRejectionWithoutAReason(t *testing.T) {
+	const containers = `"containerStatuses": [{}]`
+	for text, want := range map[string]bool{
+		`{"status": {"phase": "Running", ` + containers + `}}`:                                        false,
+		`{"status": {"phase": "Running"}}`:                                                            true,
+		`{"spec": {"restartPolicy": "Always"}, "status": {"phase": "Succeeded", ` + containers + `}}`: true,
+		`{"spec": {"restartPolicy": "Never"}, "status": {"phase": "Succeeded", ` + containers + `}}`:  false,
+		`{"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}, "spec": {"restartPolicy": "Always"},
+			"status": {"phase": "Succeeded", ` + containers + `}}`: false,
+	} {
+		var before, now corev1.Pod
+		testenv.Check(t, json.Unmarshal([]byte(`{"status": {`+containers+`}}`), &before), json.Unmarshal([]byte(text), &now))
+		w := &NodeWatch{pods: map[types.UID]corev1.Pod{"": before}}
+		if got := w.stoppedByNode(now); got != want {
+			t.Errorf("%s: got %t", text, got)
+		}
 	}
 }
