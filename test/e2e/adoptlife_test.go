@@ -54,6 +54,7 @@ func testAdoptRollRefusals(t *testing.T, c *cluster) {
 	c.on(t, "cp1", `set -e; systemctl stop kubelet; cd /etc/kubernetes/manifests; cp -p etcd.yaml /root
 sed -i 's/^\( *- \)etcd$/&\n\1--force-new-cluster/' etcd.yaml`)
 	c.roll(t, "cp1", "--reboot", "always", "--accept-outage").want(t, 3).says(t, "--force-new-cluster", "manifests/etcd.yaml")
+	c.plan(t).want(t, 3).says(t, "--force-new-cluster") // it would start the kubelet
 	c.record(t, "adopted force-new-cluster")
 	c.on(t, "cp1", `mv /root/etcd.yaml /etc/kubernetes/manifests && systemctl start kubelet`)
 	c.settles(t)

@@ -16,7 +16,8 @@ var forceNewText string
 // forcesNewCluster reports one of several etcd members that still has --force-new-cluster from a manual recovery.
 func (s *Seen) forcesNewCluster(id model.HostID) []fault {
 	found := strings.Fields(s.hosts[id].Text("force-new-cluster"))
-	if len(found) == 0 && !observe.ForceNewCluster.In(s.Facts[id].Services[model.Etcd].Argv) {
+	runsWithIt := observe.ForceNewCluster.In(s.Facts[id].Services[model.Etcd].Argv)
+	if len(found) == 0 && !runsWithIt {
 		return nil
 	}
 	members := lists.Where(s.Have.IDs(), func(other model.HostID) bool {
@@ -36,7 +37,9 @@ func (s *Seen) forcesNewCluster(id model.HostID) []fault {
 	}
 	survivesRewrite := slices.ContainsFunc(found, func(in string) bool { return in == "environment" || strings.Contains(in, ".service.d/") })
 	fails := func(p planned) bool {
-		return p.RunsScript || (p.starts(model.Etcd) && (survivesRewrite || !p.rewritesEtcd()))
+		loadsManifest := p.starts(model.Kubelet) && p.after.Components[model.Etcd].Pod && !runsWithIt
+		starts := p.starts(model.Etcd) || loadsManifest
+		return p.RunsScript || (starts && (survivesRewrite || !p.rewritesEtcd()))
 	}
 	return []fault{{problem: "etcd has --force-new-cluster; starting with it removes all other members, and can lose acknowledged writes",
 		fix: fix, losesData: true, fails: fails}}
