@@ -12,7 +12,10 @@ import (
 )
 
 func (c *cluster) addSAN(t *testing.T, name string) {
-	c.edit(t, func(f *spec.Cluster) { f.Spec.CertSANs = append(f.Spec.CertSANs, name) })
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.CertSANs = append(f.Spec.CertSANs, name)
+		f.Spec.Network.ProxyMode = "" // edit would write the default into every copy, which is a second edit
+	})
 }
 
 // testSharedFile works on one cluster with several copies of its file.
