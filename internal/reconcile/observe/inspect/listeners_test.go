@@ -18,6 +18,7 @@ LISTEN 0 128 [::]:22 [::]:*`
 	const groups = `/proc/1/cgroup:0::/lab/cp1/init.scope
 /proc/1773/cgroup:0::/lab/cp1/system.slice/kube-apiserver.service
 /proc/19/cgroup:1:name=systemd:/lab/cp1/system.slice/kube-nginx.service
+/proc/77/cgroup:0::/lab/cp1/user.slice/session-1.scope
 /proc/9161/cgroup:1:name=systemd:/lab/cp1/system.slice/containerd.service/kubepods-burstable-pod4f1.slice:cri-containerd:5d0c
 /proc/9162/cgroup:0::/lab/cp1/kubepods.slice/kubepods-burstable.slice/kubepods-burstable-pod4f2.slice/cri-containerd-5d0d.scope
 /dev/null:x`
@@ -34,6 +35,7 @@ LISTEN 0 128 [::]:22 [::]:*`
 func TestForgedListeners(t *testing.T) {
 	const groups = `/proc/1/cgroup:0::/init.scope
 /proc/8/cgroup:0::/system.slice/etcd.service
+/proc/21/cgroup:0::/user.slice/session-1.scope
 /proc/20/cgroup:0::/user.slice/user-1000.slice/user@1000.service/app.slice/etcd.service`
 	for sockets, want := range map[string][]Listener{
 		`LISTEN 0 5 0.0.0.0:2379 0.0.0.0:* users:(("",pid=8,fd=3))",pid=20,fd=5))`:            {{"", "2379", "", 20, ""}},
@@ -61,5 +63,17 @@ ESTAB 0 0 [::ffff:192.0.2.11]:8443 [::ffff:192.0.2.99]:51000
 ESTAB 0 0 192.0.2.11:51234 192.0.2.12:6443`)
 	if len(got) != 1 || !slices.Equal(got["8443"], []string{"127.0.0.1", "192.0.2.99"}) {
 		t.Errorf("%v", got)
+	}
+}
+
+func TestListenerThatExitsDuringTheProbeHasNoPID(t *testing.T) {
+	const (
+		socket  = `LISTEN 0 4096 *:10250 *:* users:(("kubelet",pid=7,fd=3))`
+		systemd = "/proc/1/cgroup:0::/init.scope\n"
+	)
+	for groups, want := range map[string]int{systemd: 0, systemd + "/proc/7/cgroup:0::/user.slice/session-1.scope": 7, "": 7} {
+		if got := listeners(socket, owners(groups))[0].PID; got != want {
+			t.Errorf("with the cgroups %q: got the PID %d, want %d", groups, got, want)
+		}
 	}
 }

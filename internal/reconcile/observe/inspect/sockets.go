@@ -37,7 +37,11 @@ func listeners(text string, owners map[int]string) (out []Listener) {
 		_, name, _ := strings.Cut(u, `users:(("`)
 		out[i].Process, _, _ = strings.Cut(name, `"`)
 		out[i].PID = lastPID(u)
-		out[i].Unit = owners[out[i].PID]
+		unit, exists := owners[out[i].PID]
+		out[i].Unit = unit
+		if exited := !exists && len(owners) > 0; exited { // since ss ran, as in a crash loop
+			out[i].PID = 0
+		}
 	}
 	return out
 }
@@ -157,6 +161,7 @@ func owners(text string) map[int]string {
 	}
 	out := map[int]string{}
 	for pid, of := range paths {
+		out[pid] = "" // it exists, even if it is in no service
 		for _, p := range of {
 			if unit := serviceOf(strings.TrimPrefix(p, prefix)); unit != "" {
 				out[pid] = unit
