@@ -13,6 +13,7 @@ printf 'version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri"]\n' >/etc/c
 
 var filesAccidents = []accident{
 	{name: "public files and a key lost", check: "files", says: "sa.pub is empty",
+		unrecorded: "the lost CA certificate is found by its key, which all CAs share in a replay",
 		cause:      by("cp1", inPKI+`sha256sum sa.pub ca.crt >/root/sums; : >sa.pub; rm ca.crt; truncate -s 90 front-proxy-client.key`),
 		afterwards: by("cp1", inPKI+`sha256sum -c /root/sums; openssl pkey -noout -in front-proxy-client.key`)},
 	{name: "a worker's certificates lost", check: "files", says: "ca.crt is damaged",

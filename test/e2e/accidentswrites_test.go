@@ -12,6 +12,7 @@ import (
 // writesAccidents keep the cluster from accepting writes.
 var writesAccidents = []accident{
 	{name: "etcd is full of objects", check: "etcd", says: "led by secrets in kube-public",
+		unrecorded: "its Secrets take megabytes",
 		cause: func(t *testing.T, c *cluster) {
 			c.setEtcdQuota(t, "25000000")
 			c.apply(t, "--accept-outage").want(t, 0)

@@ -19,6 +19,7 @@ type accident struct {
 	check, says string                     // the check of the first finding, and a part of its text
 	meanwhile   func(*testing.T, *cluster) // optional: checks the broken cluster, and does what the fix asks for without a command
 	afterwards  func(*testing.T, *cluster) // optional: checks the repaired cluster
+	unrecorded  string                     // optional: why test/replay has no recording of it
 }
 
 var accidents = slices.Concat(planAccidents, filesAccidents, resetAccidents, writesAccidents, objectsAccidents)
@@ -49,7 +50,9 @@ func (c *cluster) survive(t *testing.T, kind string, a accident) {
 	}
 	a.cause(t, c)
 	first := c.diagnosed(t, a.check, a.says)
-	c.record(t, kind+" "+a.name)
+	if a.unrecorded == "" {
+		c.record(t, kind+" "+a.name)
+	}
 	if a.meanwhile != nil {
 		a.meanwhile(t, c)
 	}

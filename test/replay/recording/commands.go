@@ -118,7 +118,8 @@ func (r *Recording) transcript(t *testing.T, dir string) string {
 		r.missing = nil
 		r.mu.Unlock()
 	}
-	return aboutThisMachine.ReplaceAllString(strings.ReplaceAll(b.String(), dir+"/", ""), "")
+	relative := strings.NewReplacer("'"+dir+"/cluster.yaml'", "cluster.yaml", dir+"/", "")
+	return aboutThisMachine.ReplaceAllString(relative.Replace(b.String()), "")
 }
 
 // run runs quorate in this process. Nobody answers its questions.
