@@ -24,7 +24,7 @@ kubelet_flags=$(
 swap_at_boot=$(
 	exec 2>/dev/null
 	grep -qw swap /etc/fstab || exit
-	timeout 3 systemctl show -p ExecStartPre $UNIT_KUBELET | grep -q swapoff && exit
+	timeout 3 systemctl cat $UNIT_KUBELET | grep -q '^ExecStartPre.*swapoff' && exit
 	masked() { timeout 3 systemctl is-enabled "$1" | grep -qx masked; }
 	masked swap.target && exit
 	awk '$1 !~ /^#/ && $3 == "swap" && $4 !~ /noauto/ { print $1 }' /etc/fstab | while read -r device; do
