@@ -61,6 +61,7 @@ golangci() {
 linters() (
 	git cat-file -e "$linted_since^{commit}" || { echo "the history lacks $linted_since; next: git fetch --unshallow"; return 1; }
 	run=("$(golangci)" run --build-tags "$all_tags" --output.text.print-issued-lines=false --show-stats=false) || return
+	export GOLANGCI_LINT_CACHE=$PWD/bin/lint-cache # a finding that is cached with the path of another clone would not count as new
 	cd "$1" || return
 	status=0
 	all=$("${run[@]}" --issues-exit-code 0) || status=1
