@@ -30,8 +30,9 @@ setup: ## install missing prerequisites for building, testing and labs (root, ap
 build: ## build bin/quorate and bin/quorate-lb
 	@GOGC=400 go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
 
+# The version is that of the quick scenarios, so that a machine without prebuilt binaries compiles no other for the unit tests.
 artifacts: build ## fetch Kubernetes, etcd and the rest: prebuilt if available, otherwise built from Go modules (once)
-	@$(QUORATE) artifacts build --kubernetes-version quickest --test-image --skip-metrics-server >/dev/null
+	@$(QUORATE) artifacts build --kubernetes-version v1.34.3 --test-image --skip-metrics-server >/dev/null
 	@go run ./hack/testbinaries
 
 image: build ## build the lab hosts' file system (2 minutes the first time, then cached)
