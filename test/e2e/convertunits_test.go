@@ -15,14 +15,25 @@ import (
 	"quorate.dev/quorate/internal/pki/pkitest"
 )
 
-// testConvertUnits adds a worker and two control plane nodes, under traffic, to a cluster with hand-written units on one control plane
-// node and one worker. On the adopted hosts, only the server lists may change. The first control plane node then loses power and is
-// replaced.
-func testConvertUnits(t *testing.T, c *cluster) {
+// The life of a cluster with hand-written units on cp1 and w1.
+var (
+	unitsAdopted = hosts(4, 3).on(upgradeFrom).then(adoptSmallUnits)
+	unitsGrown   = unitsAdopted.then(testGrowUnits)
+)
+
+// printPauseImage prints the only image that a worker with hand-written units has.
+const printPauseImage = `/opt/k8s/bin/ctr -n k8s.io images ls -q | grep /pause: | head -n 1`
+
+func adoptSmallUnits(t *testing.T, c *cluster) {
 	c.foreign(t, "binary.sh", "cp1", "w1")
 	r := c.runAdopt(t, "--name", "prod")
 	c.useFile(t, "prod.yaml", r.want(t, 0).out)
 	c.settles(t) // its controllers keep restarting until the API server is ready
+}
+
+// testGrowUnits adds a worker and two control plane nodes under traffic. On the adopted hosts, only the server lists may change.
+func testGrowUnits(t *testing.T, c *cluster) {
+	c.spares = []string{"cp4", "w3"}
 	before := c.units(t, "cp1", "w1")
 
 	t.Log("a worker joins")
@@ -31,7 +42,7 @@ func testConvertUnits(t *testing.T, c *cluster) {
 	if after := c.units(t, "cp1", "w1"); after != before {
 		t.Errorf("hosts that were found were changed:\n%s", difference(before, after))
 	}
-	image := c.on(t, "w1", `/opt/k8s/bin/ctr -n k8s.io images ls -q | grep /pause: | head -n 1`)
+	image := c.on(t, "w1", printPauseImage)
 	c.on(t, "cp1", handKubectl, "create", "deployment", "web", "--image="+image, "--replicas=4")
 	c.runs(t, "cp1", "web", 4, "w1", "w2")
 	// The API server must resolve each kubelet's name.
@@ -47,14 +58,17 @@ func testConvertUnits(t *testing.T, c *cluster) {
 		t.Errorf("of the hosts that were found more than the lists of servers was changed:\n%s", difference(want, after))
 	}
 	run(t, c.dir, "status", "-f", c.File).want(t, 0).says(t, "3 of 3 API servers respond", "tolerates the loss of any one host")
+}
 
-	t.Log("the first control plane loses power")
+// testReplaceUnits replaces the first control plane node after it has lost power.
+func testReplaceUnits(t *testing.T, c *cluster) {
+	image, workers := c.on(t, "w1", printPauseImage), c.workers()
 	conf := c.on(t, "cp1", "cat /root/.kube/config") // a personal file, which quorate does not copy
 	c.pipe(t, "cp2", conf, "mkdir -p /root/.kube; cat >/root/.kube/config")
 	c.power(t, "cp1", false)
 	eventually(t, "the API answers", func() error { _, err := c.try(t.Context(), "cp2", handKubectl, "get", "nodes"); return err })
-	c.on(t, "cp2", handKubectl, "create", "deployment", "after", "--image="+image, "--replicas=2")
-	c.runs(t, "cp2", "after", 2, "w1", "w2")
+	c.on(t, "cp2", handKubectl, "create", "deployment", "after", "--image="+image, fmt.Sprint("--replicas=", len(workers)))
+	c.runs(t, "cp2", "after", len(workers), workers...)
 
 	t.Log("another one takes its place")
 	c.leaves(t, "cp1")
@@ -76,10 +90,12 @@ systemctl list-unit-files 'kube*.service' --no-legend; grep -rl -- 'PRIVATE KEY-
 	}
 }
 
-// testConvertUnitsSharedPort does the same with a renamed nginx that has the API server's port on loopback.
+// testConvertUnitsSharedPort grows and repairs a cluster with a renamed nginx that has the API server's port on loopback.
 func testConvertUnitsSharedPort(t *testing.T, c *cluster) {
 	t.Setenv("SHARED_PORT", "yes")
-	testConvertUnits(t, c)
+	adoptSmallUnits(t, c)
+	testGrowUnits(t, c)
+	testReplaceUnits(t, c)
 }
 
 // testConvertUnitsCAKey joins a control plane node while the CA key exists only on the operator's machine. No host may get the key.

@@ -41,6 +41,7 @@ var (
 	adoptedKubeadm = byKubeadm.then(func(t *testing.T, c *cluster) { c.adopt(t) })
 
 	createdPair     = hosts(1, 1).created()
+	createdKubeadm  = hosts(3, 1).kubeadm().created()
 	outdatedKubeadm = hosts(3, 2).kubeadm().then(atVersion(upgradeFrom)).created()
 	outdatedSingle  = hosts(1, 1).kubeadm().then(atVersion(upgradeFrom)).created()
 	drillable       = hosts(3, 2).then(forDrills).created()

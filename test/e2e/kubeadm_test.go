@@ -11,7 +11,7 @@ import (
 )
 
 // testKubeadm creates a kubeadm-flavour cluster, and checks that kubeadm can be run on it manually and that quorate continues from the
-// result. It then shrinks and resets the cluster.
+// result.
 func testKubeadm(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Kubernetes.Flavour = spec.FlavourKubeadm
@@ -40,8 +40,15 @@ func testKubeadm(t *testing.T, c *cluster) {
 	t.Log("manifest, certificate and kubeconfig are gone")
 	c.on(t, "cp2", `rm /etc/kubernetes/manifests/kube-scheduler.yaml /etc/kubernetes/pki/apiserver.crt /etc/kubernetes/admin.conf`)
 	c.converge(t)
+}
 
-	t.Log("three become one")
+func testKubeadmAndShrink(t *testing.T, c *cluster) {
+	testKubeadm(t, c)
+	testKubeadmShrink(t, c)
+}
+
+// testKubeadmShrink goes from three control plane nodes to one, and then resets the cluster.
+func testKubeadmShrink(t *testing.T, c *cluster) {
 	c.only(t, "cp1", "w1")
 	c.converge(t)
 	c.oneEtcd(t, "cp1")
@@ -68,7 +75,6 @@ func (c *cluster) livesOn(t *testing.T) {
 
 // testKubeadmRecover makes a kubeadm-flavour cluster lose etcd's quorum, and recovers it from a member's data and then from a snapshot.
 func testKubeadmRecover(t *testing.T, c *cluster) {
-	c.apply(t).want(t, 0)
 	testRecover(t, c)
 
 	snap := strings.TrimSpace(run(t, c.dir, "etcd", "snapshot", "save", "-f", filepath.Base(c.File)).want(t, 0).out)

@@ -36,16 +36,17 @@ var scenarios = []scenario{
 	{"adopt-rotate-ca", inAll, 280, hosts(1, 2), nil, testRotateCAAdopted, keyMaterial},
 
 	// Kubespray's layout.
+	{"kubespray-upgrade", inAll, 180, kubespray.adopted, kubespray.adopted, testInstallerUpgrade, installers},
 	{"kubespray-grow", inAll, 180, kubespray.adopted, kubespray.grown, testInstallerGrow, installers},
 	{"kubespray-restore", inAll, 100, kubespray.grown, kubespray.grown, testInstallerRestore, installers},
 	{"kubespray-care", inRelease, 70, kubespray.grown, kubespray.grown, testInstallerCare, installers},
 	{"kubespray-replace", inAll, 270, kubespray.grown, nil, testInstallerReplace, installers},
-	{"kubespray-upgrade", inAll, 180, kubespray.adopted, nil, testInstallerUpgrade, installers},
 
-	// Hand-written units.
+	// Hand-written units: one cluster grows, is upgraded and loses its first node; one shrinks; one gets new keys and outlives its CA.
+	{"units-grow", inAll, 130, unitsAdopted, unitsGrown, testGrowUnits, handWritten},
+	{"units-upgrade", inAll, 150, unitsGrown, unitsGrown, testUpgradeUnits, handWritten},
+	{"units-replace", inAll, 120, unitsGrown, nil, testReplaceUnits, handWritten},
 	{"units-adopt", inAll, 80, hosts(3, 1), nil, testAdoptUnits, handWritten},
-	{"units-grow", inAll, 240, hosts(4, 2), nil, testConvertUnits, handWritten},
-	{"units-upgrade", inAll, 180, hosts(3, 3), nil, testUpgradeUnits, handWritten},
 	{"units-rotate", inAll, 120, hosts(1, 1), rotatedUnits, testUnitsRotate, keyMaterial},
 	{"units-extend-expired", inAll, 60, rotatedUnits, nil, testExtendExpiredUnits, keyMaterial},
 
@@ -73,9 +74,10 @@ var scenarios = []scenario{
 	{"conformance", inAll, 110, hosts(2, 1), nil, testSquare, nil},
 
 	// A created cluster of the kubeadm flavour.
-	{"kubeadm", inAll, 170, hosts(3, 1).kubeadm(), nil, testKubeadm, staticPods},
+	{"kubeadm", inAll, 90, hosts(3, 1).kubeadm(), createdKubeadm, testKubeadm, staticPods},
+	{"kubeadm-recover", inAll, 180, createdKubeadm, createdKubeadm, testKubeadmRecover, recovering},
+	{"kubeadm-shrink", inAll, 90, createdKubeadm, nil, testKubeadmShrink, staticPods},
 	{"kubeadm-upgrade-single", inAll, 80, outdatedSingle, nil, testUpgradeSingleNode, upgrading},
-	{"kubeadm-recover", inAll, 220, hosts(3, 0).kubeadm(), nil, testKubeadmRecover, recovering},
 
 	// From here on: before a release, and after a change to what they exercise. More of systemd clusters.
 	{"pod-network", inRelease, 110, threeNodes, threeNodes, testPodNetwork, diagnosis},
@@ -115,11 +117,11 @@ var scenarios = []scenario{
 	{"units-expired", inRelease, 60, hosts(1, 1), nil, testExpiredUnits, handWritten},
 
 	// Clusters with the layout of KubeKey.
+	{"kubekey-upgrade", inRelease, 130, kubekey.adopted, kubekey.adopted, testInstallerUpgrade, installers},
 	{"kubekey-grow", inRelease, 180, kubekey.adopted, kubekey.grown, testInstallerGrow, installers},
 	{"kubekey-restore", inRelease, 150, kubekey.grown, kubekey.grown, testInstallerRestore, installers},
 	{"kubekey-care", inRelease, 50, kubekey.grown, kubekey.grown, testInstallerCare, installers},
 	{"kubekey-replace", inRelease, 290, kubekey.grown, nil, testInstallerReplace, installers},
-	{"kubekey-upgrade", inRelease, 130, kubekey.adopted, nil, testInstallerUpgrade, installers},
 	{"kubekey-dedicated-etcd", inRelease, 300, hosts(2, 1, "--etcd", "3").on(upgradeFrom), nil, testInstallerDedicated, installers},
 
 	// Load balancers and networks.
@@ -283,7 +285,7 @@ var scenarios = []scenario{
 	{"nginx-restore-killed", inRelease, 100, hosts(1, 0).nginx(), nil, testRestore, nil},
 	{"nginx-recover-external", inRelease, 150, hosts(2, 0, "--etcd", "3").nginx(), nil, testRecoverExternal, nil},
 	{"older-change", inRelease, 200, twoWorkers.on(older), nil, testChange, nil},
-	{"older-kubeadm", inRelease, 330, hosts(3, 1).kubeadm().on(older), nil, testKubeadm, nil},
+	{"older-kubeadm", inRelease, 330, hosts(3, 1).kubeadm().on(older), nil, testKubeadmAndShrink, nil},
 	{"older-kubeadm-convert", inRelease, 300, hosts(3, 2).on(older), nil, testConvert, nil},
 	{"older-adopt-change", inRelease, 480, hosts(4, 2).on(older), nil, testAdoptChange, nil},
 

@@ -12,11 +12,6 @@ import (
 // testUpgradeUnits upgrades the binaries of hand-written units in place by one minor version. It rolls back a partial upgrade and then
 // runs a full one; no unit may change. A worker that joins afterwards gets the new version.
 func testUpgradeUnits(t *testing.T, c *cluster) {
-	defer func(was string) { kubernetes = was }(kubernetes)
-	kubernetes = upgradeFrom
-	run(t, c.dir, "artifacts", "build", "--skip-metrics-server", "--kubernetes-version", kubernetes).want(t, 0)
-	c.foreign(t, "binary.sh", "cp1", "cp2", "cp3", "w1", "w2")
-	c.adopt(t)
 	before := c.units(t, "cp1", "w1")
 	runs := func(version string) {
 		t.Helper()
@@ -42,6 +37,7 @@ func testUpgradeUnits(t *testing.T, c *cluster) {
 		t.Errorf("units were changed:\n%s", difference(before, after))
 	}
 	c.joins(t, "w3", spec.RoleWorker)
+	c.spares = []string{"cp4"}
 	c.apply(t).want(t, 0)
 	runs(upgradeTo)
 }
