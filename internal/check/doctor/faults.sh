@@ -27,7 +27,7 @@ swap_at_boot=$(
 	timeout 3 systemctl cat $UNIT_KUBELET | grep -q '^ExecStartPre.*swapoff' && exit
 	masked() { timeout 3 systemctl is-enabled "$1" | grep -qx masked; }
 	masked swap.target && exit
-	awk '$1 !~ /^#/ && $3 == "swap" && $4 !~ /noauto/ { print $1 }' /etc/fstab | while read -r device; do
+	awk '$1 !~ /^#/ && $3 == "swap" && $4 !~ /noauto/ { gsub(/["\047]/, "", $1); print $1 }' /etc/fstab | while read -r device; do
 		case $device in UUID=*) device=/dev/disk/by-uuid/${device#*=} ;; *=*) device=$(timeout 3 findfs "$device") ;; esac
 		if [ -e "$device" ] && ! masked "$(systemd-escape --path "$device").swap"; then echo "$device"; fi
 	done

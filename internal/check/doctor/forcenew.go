@@ -29,7 +29,8 @@ func (s *Seen) forcesNewCluster(id model.HostID) []fault {
 	}
 
 	fix := "make sure that its manifest, unit or start script no longer sets the flag, and only then restart etcd"
-	if files := lists.Without(found, []string{"process", "environment"}); len(files) > 0 {
+	files := lists.Without(found, []string{"process", "environment"})
+	if len(files) > 0 {
 		fix = "remove the setting from " + strings.Join(files, ", ") + ", and only then restart etcd"
 	}
 	if !s.Have.Hosts[id].Components[model.Etcd].Pod {
@@ -37,7 +38,10 @@ func (s *Seen) forcesNewCluster(id model.HostID) []fault {
 	}
 	survivesRewrite := slices.ContainsFunc(found, func(in string) bool { return in == "environment" || strings.Contains(in, ".service.d/") })
 	fails := func(p planned) bool {
-		loadsManifest := p.starts(model.Kubelet) && p.after.Components[model.Etcd].Pod && !runsWithIt
+		// While the kubelet or the runtime is down, the pod does not follow edits of its manifest.
+		podIsCurrent := runsWithIt && p.observed.Runs(model.Kubelet) && p.observed.Runs(model.Containerd)
+		syncsPods := p.starts(model.Kubelet) || p.starts(model.Containerd)
+		loadsManifest := syncsPods && p.after.Components[model.Etcd].Pod && len(files) > 0 && !podIsCurrent
 		starts := p.starts(model.Etcd) || loadsManifest
 		return p.RunsScript || (starts && (survivesRewrite || !p.rewritesEtcd()))
 	}

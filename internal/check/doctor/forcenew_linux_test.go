@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
@@ -59,6 +61,38 @@ func TestEtcdIsNotRestartedWithForceNewCluster(t *testing.T) {
 		refused := examined(have, "cp1", "force-new-cluster", "/etcd.service"+c.also).Refusals(p, nil)
 		if p.Empty() || (len(refused) > 0) != c.refused {
 			t.Errorf("%+v: refused %v of\n%s", c, refused, p.Text())
+		}
+	}
+}
+
+func TestNoManifestWithForceNewClusterIsLoaded(t *testing.T) {
+	for _, started := range []model.Component{model.Kubelet, model.Containerd} {
+		for _, c := range []struct {
+			found            string
+			stopped, refused bool
+		}{
+			{found: "process /etcd.yaml"},
+			{found: "process /etcd.yaml", stopped: true, refused: true},
+			{found: "process", stopped: true},
+			{found: "/etcd.yaml", refused: true},
+		} {
+			have := steptest.Made("cp1 cp2 cp3", "w1")
+			seen := examined(have, "cp1", "force-new-cluster", c.found)
+			if strings.Contains(c.found, "process") {
+				etcd := service.State{Argv: []string{"etcd", "--force-new-cluster"}}
+				seen.Facts["cp1"] = inspect.Facts{Services: map[model.Component]service.State{model.Etcd: etcd}}
+			}
+
+			h := have.Hosts["cp1"]
+			h.Components[model.Etcd].Pod = true
+			start := planned{observed: h, during: h, after: h}
+			start.during.Components[started].Running = model.Is("")
+			if c.stopped {
+				start.observed = start.during
+			}
+			if got := seen.forcesNewCluster("cp1")[0].fails(start); got != c.refused {
+				t.Errorf("%s, %+v: refused: %t", started, c, got)
+			}
 		}
 	}
 }

@@ -109,7 +109,7 @@ func (w *NodeWatch) follow(ctx context.Context) error {
 	body, err := w.get(ctx, "/api/v1/pods", map[string]string{"fieldSelector": "spec.nodeName=" + w.name, "watch": "true",
 		"resourceVersion": w.version, "timeoutSeconds": "1"})
 	if err != nil {
-		return w.list(ctx)
+		return err // a list would miss the pods that have been deleted since
 	}
 
 	for events := json.NewDecoder(bytes.NewReader(body)); events.More(); {

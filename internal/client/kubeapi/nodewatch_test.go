@@ -44,12 +44,13 @@ func TestNodeWatch(t *testing.T) {
 			harm: "the kubelet stopped the pod n/web (OutOfpods: m)"},
 	} {
 		conditions, web := usual, pod("web", "Running", "")
+		var failure error
 		get := func(_ context.Context, path string, params map[string]string) ([]byte, error) {
 			switch {
 			case path == NodePath("w1"):
 				return []byte(`{"status": {"conditions": [` + conditions + `]}}`), nil
 			case params["watch"] != "" && params["resourceVersion"] == "7":
-				return []byte(c.events), nil
+				return []byte(c.events), failure
 			}
 			return fmt.Appendf(nil, `{"metadata": {"resourceVersion": "7"}, "items": [%s, %s, %s]}`,
 				static, web, pod("old", "Failed", "Evicted")), nil
@@ -58,6 +59,12 @@ func TestNodeWatch(t *testing.T) {
 
 		conditions = cmp.Or(c.conditions, usual)
 		web = rejected
+		failure = context.DeadlineExceeded
+		if _, err := w.Losses(t.Context()); err == nil {
+			t.Errorf("%s: a watch that has failed yields a result", name)
+		}
+
+		failure = nil
 		got := testenv.Must(w.Losses(t.Context()))
 		if fmt.Sprint(got.Harm) != "["+c.harm+"]" || fmt.Sprint(got.Unready) != "["+c.unready+"]" {
 			t.Errorf("%s: got %+v", name, got)

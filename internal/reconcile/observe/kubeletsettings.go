@@ -76,7 +76,8 @@ func (o *Observation) kubeletSettingsNote() []string {
 	const cost = "a kubelet that restarts with new settings stops the pods that no longer fit them, regardless of PodDisruptionBudgets; "
 	for _, h := range o.Have.Hosts {
 		if !h.KubeletSettings.Due.IsEmpty() {
-			return []string{cost + "the first adopted node on which that happens gets its old settings back, and apply stops"}
+			return []string{cost + "the first adopted node on which that happens gets its old settings back, and apply stops; " +
+				"evictions do not count on a node that was already under pressure"}
 		}
 	}
 
