@@ -59,7 +59,7 @@ E2E  := go test -tags lab -count=1 -timeout 0 ./test/e2e
 PART := $(if $(SHARD),-shard $(SHARD))
 LISTING := sed -n 's/^e2e: //p; /_test.go:/p'
 # The long suites use quorate's default version of Kubernetes, the others the one that is quickest to get.
-test-all test-stale test-release unproven stale-warning: export QUORATE_E2E_KUBERNETES ?= default
+test-all test-changed test-stale test-release unproven stale-warning: export QUORATE_E2E_KUBERNETES ?= default
 
 testsum:
 	@go build -o bin/ ./hack/testsum

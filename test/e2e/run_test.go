@@ -43,6 +43,8 @@ type scenario struct {
 	area          area
 }
 
+func (s scenario) pinned() bool { return s.needs != nil && s.needs.version != "" }
+
 // area lists prefixes of the files that a group of scenarios exercises.
 type area []string
 
@@ -57,7 +59,7 @@ func scheduled() (l schedule.List) {
 		file, _ := runtime.FuncForPC(pc).FileLine(pc)
 		l = append(l, schedule.Scenario{Name: s.name, Tier: s.tier, Budget: time.Duration(s.budget) * time.Second,
 			Life: life, Files: testenv.Must(exercised.Read(s.name)),
-			Pinned: s.needs != nil && s.needs.version != "", Paths: append([]string{"test/e2e/" + filepath.Base(file)}, s.area...)})
+			Pinned: s.pinned(), Paths: append([]string{"test/e2e/" + filepath.Base(file)}, s.area...)})
 	}
 	return l
 }
@@ -78,11 +80,9 @@ func TestScenarios(t *testing.T) {
 		return
 	}
 	timed := len(chosen.Tier(schedule.Benchmark)) > 0
-	r := &runner{commit: commitToRecord(t)}
+	r := &runner{commit: commitToRecord(t), began: time.Now()}
 	setUp(t, r.commit != "" && !timed)
-	if r.commit != "" && !repository.Current(schedule.Pass{Commit: r.commit}) {
-		t.Fatal("the code has changed since this run began; start it again")
-	}
+	r.requireSameCode(t)
 	if r.commit != "" && !timed {
 		r.meter = newMeter(t)
 	}
@@ -115,11 +115,14 @@ func choose(t *testing.T, record schedule.Record) schedule.List {
 			t.Fatal(err)
 		}
 		affected := all.Exercising(files).Names()
-		chosen = chosen.Where(func(s schedule.Scenario) bool { return slices.Contains(affected, s.Name) })
+		if unmeasured := chosen.Where(func(s schedule.Scenario) bool { return s.Files == nil }); len(unmeasured) > 0 {
+			fmt.Printf("e2e: %d scenarios have no measured coverage, so only their areas select them; see make unproven\n", len(unmeasured))
+		}
+		chosen = chosen.LivesWhere(func(s schedule.Scenario) bool { return slices.Contains(affected, s.Name) })
 	}
 	if *resume {
-		unproven := all.Unproven(record, repository.Changed).Names()
-		chosen = chosen.LivesWhere(func(s schedule.Scenario) bool { // a step may fail only after the ones before it
+		unproven := append(all.Unproven(record, repository.Changed), chosen.PassedApart(record)...).Names()
+		chosen = chosen.LivesWhere(func(s schedule.Scenario) bool {
 			otherVersion := !s.Pinned && record[s.Name].Kubernetes != kubernetes
 			return otherVersion || slices.Contains(unproven, s.Name)
 		})
@@ -166,7 +169,24 @@ type runner struct {
 	state   *fixture // what the cluster is now
 	labs    int
 	commit  string // "" unless passes are recorded
+	began   time.Time
 	meter   *meter
+}
+
+// requireSameCode ends a recorded run whose work tree was edited. Scenarios read scripts from there, and some compile it.
+func (r *runner) requireSameCode(t *testing.T) {
+	if r.commit != "" && !repository.Current(schedule.Pass{Commit: r.commit}) {
+		t.Fatal("the code has changed since this run began; start it again, from a clone if you want to go on editing")
+	}
+}
+
+func (r *runner) recordPass(t *testing.T, s scenario, took time.Duration, files []string) {
+	r.requireSameCode(t)
+	pass := schedule.Pass{Commit: r.commit, Date: r.began, Seconds: int(took.Seconds()), Kubernetes: kubernetes}
+	if s.pinned() {
+		pass.Kubernetes = "pinned"
+	}
+	testenv.Check(t, exercised.Write(s.name, files), schedule.UpdateRecord(recordFile, func(r schedule.Record) { r[s.name] = pass }))
 }
 
 func (r *runner) run(t *testing.T, s scenario) {
@@ -203,8 +223,7 @@ func (r *runner) run(t *testing.T, s scenario) {
 	case !completed:
 		verdict = "skipped"
 	case r.commit != "":
-		pass := schedule.Pass{Commit: r.commit, Date: time.Now(), Seconds: int(took.Seconds()), Kubernetes: kubernetes}
-		testenv.Check(t, exercised.Write(s.name, files), schedule.UpdateRecord(recordFile, func(r schedule.Record) { r[s.name] = pass }))
+		r.recordPass(t, s, took, files)
 	}
 	if !passed && r.commit != "" { // or a resumed run might skip it for an earlier pass
 		testenv.Check(t, schedule.UpdateRecord(recordFile, func(r schedule.Record) { delete(r, s.name) }))

@@ -13,9 +13,9 @@ import (
 // Pass is the last time that a scenario passed.
 type Pass struct {
 	Commit     string
-	Date       time.Time
+	Date       time.Time // when the run began
 	Seconds    int
-	Kubernetes string
+	Kubernetes string // "pinned" if the scenario chooses its own versions
 }
 
 // Record holds the last pass of each scenario, by name.

@@ -53,6 +53,13 @@ func (l List) LivesWhere(match func(Scenario) bool) List {
 	})
 }
 
+// PassedApart selects the lives whose steps have last passed in different runs. A step may fail only after the ones before it.
+func (l List) PassedApart(r Record) List {
+	return l.Where(func(s Scenario) bool {
+		return slices.ContainsFunc(l, func(other Scenario) bool { return other.Life == s.Life && !r[other.Name].Date.Equal(r[s.Name].Date) })
+	})
+}
+
 // Budget returns the sum of all budgets.
 func (l List) Budget() (sum time.Duration) {
 	for _, s := range l {

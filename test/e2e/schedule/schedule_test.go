@@ -104,6 +104,12 @@ func TestLivesStayTogether(t *testing.T) {
 	if got := l.LivesWhere(func(s Scenario) bool { return s.Name == "c" }).Names(); strings.Join(got, " ") != "b c" {
 		t.Errorf("the life of c: got %q", got)
 	}
+	earlier, later := Pass{Date: time.Unix(1, 0)}, Pass{Date: time.Unix(2, 0)}
+	for want, c := range map[string]Pass{"": earlier, "b c": later} {
+		if got := l.PassedApart(Record{"a": later, "b": earlier, "c": c, "d": earlier}).Names(); strings.Join(got, " ") != want {
+			t.Errorf("passed apart: got %q, want %q", got, want)
+		}
+	}
 	for i, want := range []string{"b c", "a d"} {
 		if got := strings.Join(l.Shard(i+1, 2).Names(), " "); got != want {
 			t.Errorf("shard %d: got %q, want %q", i+1, got, want)
