@@ -83,6 +83,9 @@ func TestScenarios(t *testing.T) {
 	r := &runner{commit: commitToRecord(t), began: time.Now()}
 	setUp(t, r.commit != "" && !timed)
 	r.requireSameCode(t)
+	if slices.ContainsFunc(chosen, func(s schedule.Scenario) bool { return !s.Pinned }) {
+		fetchArtifacts(t) // so that compiling Kubernetes does not count as the first scenario's duration
+	}
 	if r.commit != "" && !timed {
 		r.meter = newMeter(t)
 	}
