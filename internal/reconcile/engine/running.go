@@ -198,10 +198,8 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) remote.Env {
 			return nil, errors.New(ob.Have.NoAPI())
 		},
 		Etcd: func(ctx context.Context) (*etcd.Client, error) {
-			for _, at := range ob.Have.Critical() {
-				if h := ob.Have.Hosts[at]; at != id && !ob.Overdue(at) && h.Etcd.Healthy.Is(true) && h.Etcd.Member.Is(model.Voter) {
-					return e.observer.Etcd(ctx, e.observer.Hosts[at], ob.ForQueries())
-				}
+			if at := otherVoter(ob, id); at != "" {
+				return e.observer.Etcd(ctx, e.observer.Hosts[at], ob.ForQueries())
 			}
 			return nil, errors.New("no other etcd member that has quorum responds")
 		},
@@ -222,3 +220,19 @@ func (e *Engine) Env(ob *observe.Observation) remote.Env { return e.env(ob, "") 
 
 // EnvOn returns the environment for work on a host that belongs to no step.
 func (e *Engine) EnvOn(ob *observe.Observation, id model.HostID) remote.Env { return e.env(ob, id) }
+
+// otherVoter returns a host other than id whose etcd member is a healthy voter, or "". It prefers one that has responded to a client,
+// because a member that has just started can pass its health check seconds before it serves clients.
+func otherVoter(ob *observe.Observation, id model.HostID) (fallback model.HostID) {
+	for _, at := range ob.Have.Critical() {
+		member := ob.Have.Hosts[at].Etcd
+		if at == id || ob.Overdue(at) || !member.Healthy.Is(true) || !member.Member.Is(model.Voter) {
+			continue
+		}
+		if _, responded := ob.Etcd.Status[at]; responded {
+			return at
+		}
+		fallback = cmp.Or(fallback, at)
+	}
+	return fallback
+}

@@ -1,0 +1,24 @@
+package engine
+
+import (
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/step/steptest"
+)
+
+func TestStepsPreferAVoterThatServesClients(t *testing.T) {
+	for responded, want := range map[string]model.HostID{"cp1 cp2 cp3": "cp2", "cp1 cp3": "cp3", "cp1": "cp2"} {
+		ob := &observe.Observation{Have: steptest.Made("cp1 cp2 cp3", "w1")}
+		ob.Etcd.Status = map[model.HostID]etcd.Status{}
+		for id := range strings.FieldsSeq(responded) {
+			ob.Etcd.Status[model.HostID(id)] = etcd.Status{}
+		}
+		if got := otherVoter(ob, "cp1"); got != want {
+			t.Errorf("%s have responded: got %q, want %s", responded, got, want)
+		}
+	}
+}
