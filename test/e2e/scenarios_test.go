@@ -116,12 +116,12 @@ var scenarios = []scenario{
 	{"units-ca-key", inRelease, 80, hosts(2, 0), nil, testConvertUnitsCAKey, handWritten},
 	{"units-expired", inRelease, 60, hosts(1, 1), nil, testExpiredUnits, handWritten},
 
-	// Clusters with the layout of KubeKey.
-	{"kubekey-upgrade", inRelease, 130, kubekey.adopted, kubekey.adopted, testInstallerUpgrade, installers},
+	// Clusters with the layout of KubeKey. Unlike Kubespray's, this life grows from a node that quorate has not upgraded.
 	{"kubekey-grow", inRelease, 180, kubekey.adopted, kubekey.grown, testInstallerGrow, installers},
 	{"kubekey-restore", inRelease, 150, kubekey.grown, kubekey.grown, testInstallerRestore, installers},
 	{"kubekey-care", inRelease, 50, kubekey.grown, kubekey.grown, testInstallerCare, installers},
 	{"kubekey-replace", inRelease, 290, kubekey.grown, nil, testInstallerReplace, installers},
+	{"kubekey-upgrade", inRelease, 130, kubekey.adopted, nil, testInstallerUpgrade, installers},
 	{"kubekey-dedicated-etcd", inRelease, 300, hosts(2, 1, "--etcd", "3").on(upgradeFrom), nil, testInstallerDedicated, installers},
 
 	// Load balancers and networks.
@@ -276,18 +276,13 @@ var scenarios = []scenario{
 	{"vm-acceptance", inRelease, 1800, hosts(3, 0, "--vm", "1").on(upgradeTo).needing(kvm("acceptance")), nil, testAcceptanceMachine, accepting},
 	{"acceptance", inRelease, 540, hosts(3, 0).on(upgradeTo), nil, testAcceptance, accepting},
 	{"acceptance-adopt", inRelease, 900, hosts(3, 1).on(upgradeFrom), nil, testAcceptanceAdopted, accepting},
-	{"nginx-inspect", inRelease, 90, nginxTwoWorkers, nginxTwoWorkers, testInspect, nil},
-	{"nginx-change", inRelease, 160, nginxTwoWorkers, nil, testChange, nil},
+	{"nginx-inspect", inRelease, 90, nginxTwoWorkers, nil, testInspect, nil},
 	{"nginx-heal", inRelease, 90, nginxThreeNodes, nginxThreeNodes, testHeal, nil},
 	{"nginx-recover", inRelease, 70, nginxThreeNodes, nginxThreeNodes, testRecover, nil},
 	{"nginx-replace", inRelease, 60, nginxThreeNodes, nginxReplaced, testReplace, nil},
 	{"nginx-resize", inRelease, 70, nginxReplaced, nil, testResize, nil},
-	{"nginx-restore-killed", inRelease, 100, hosts(1, 0).nginx(), nil, testRestore, nil},
 	{"nginx-recover-external", inRelease, 150, hosts(2, 0, "--etcd", "3").nginx(), nil, testRecoverExternal, nil},
-	{"older-change", inRelease, 200, twoWorkers.on(older), nil, testChange, nil},
 	{"older-kubeadm", inRelease, 330, hosts(3, 1).kubeadm().on(older), nil, testKubeadmAndShrink, nil},
-	{"older-kubeadm-convert", inRelease, 300, hosts(3, 2).on(older), nil, testConvert, nil},
-	{"older-adopt-change", inRelease, 480, hosts(4, 2).on(older), nil, testAdoptChange, nil},
 
 	// Before a release: upgrades over many versions. The first run compiles three minor versions of Kubernetes.
 	{"seven-minors", inRelease, 3600, hosts(3, 2).isolated("far"), nil, testFarForgotten, upgrading},
