@@ -184,7 +184,6 @@ func (r *runner) requireSameCode(t *testing.T) {
 }
 
 func (r *runner) recordPass(t *testing.T, s scenario, took time.Duration, files []string) {
-	r.requireSameCode(t)
 	pass := schedule.Pass{Commit: r.commit, Date: r.began, Seconds: int(took.Seconds()), Kubernetes: kubernetes}
 	if s.pinned() {
 		pass.Kubernetes = "pinned"
@@ -220,6 +219,7 @@ func (r *runner) run(t *testing.T, s scenario) {
 		completed = true
 	})
 	took, verdict := time.Since(start), "ok"
+	r.requireSameCode(t)
 	switch {
 	case !passed:
 		verdict = "FAIL"

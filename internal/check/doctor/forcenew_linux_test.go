@@ -68,17 +68,17 @@ func TestEtcdIsNotRestartedWithForceNewCluster(t *testing.T) {
 func TestNoManifestWithForceNewClusterIsLoaded(t *testing.T) {
 	for _, started := range []model.Component{model.Kubelet, model.Containerd} {
 		for _, c := range []struct {
-			found            string
-			stopped, refused bool
+			found                        string
+			runsWithIt, stopped, refused bool
 		}{
-			{found: "process /etcd.yaml"},
-			{found: "process /etcd.yaml", stopped: true, refused: true},
-			{found: "process", stopped: true},
+			{found: "/etcd.yaml", runsWithIt: true},
+			{found: "/etcd.yaml", runsWithIt: true, stopped: true, refused: true},
+			{runsWithIt: true, stopped: true},
 			{found: "/etcd.yaml", refused: true},
 		} {
 			have := steptest.Made("cp1 cp2 cp3", "w1")
 			seen := examined(have, "cp1", "force-new-cluster", c.found)
-			if strings.Contains(c.found, "process") {
+			if c.runsWithIt {
 				etcd := service.State{Argv: []string{"etcd", "--force-new-cluster"}}
 				seen.Facts["cp1"] = inspect.Facts{Services: map[model.Component]service.State{model.Etcd: etcd}}
 			}
