@@ -30,9 +30,10 @@ setup: ## install missing prerequisites for building, testing and labs (root, ap
 build: ## build bin/quorate and bin/quorate-lb
 	@GOGC=400 go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
 
-# The version is that of the quick scenarios, so that a machine without prebuilt binaries compiles no other for the unit tests.
+# The unit tests use the version of the quick scenarios, even if the demo has left parts of a newer one in the store.
+export QUORATE_TEST_KUBERNETES ?= v1.34.3
 artifacts: build ## fetch Kubernetes, etcd and the rest: prebuilt if available, otherwise built from Go modules (once)
-	@$(QUORATE) artifacts build --kubernetes-version v1.34.3 --test-image --skip-metrics-server >/dev/null
+	@$(QUORATE) artifacts build --kubernetes-version $(QUORATE_TEST_KUBERNETES) --test-image --skip-metrics-server >/dev/null
 	@go run ./hack/testbinaries
 
 image: build ## build the lab hosts' file system (2 minutes the first time, then cached)

@@ -229,7 +229,7 @@ func otherVoter(ob *observe.Observation, id model.HostID) (fallback model.HostID
 		if at == id || ob.Overdue(at) || !member.Healthy.Is(true) || !member.Member.Is(model.Voter) {
 			continue
 		}
-		if _, responded := ob.Etcd.Status[at]; responded {
+		if _, responded := ob.Etcd.Status[at]; responded && !ob.Have.Hosts[at].Unlisted { // that one is queried through another host
 			return at
 		}
 		fallback = cmp.Or(fallback, at)

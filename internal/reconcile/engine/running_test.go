@@ -20,5 +20,10 @@ func TestStepsPreferAVoterThatServesClients(t *testing.T) {
 		if got := otherVoter(ob, "cp1"); got != want {
 			t.Errorf("%s have responded: got %q, want %s", responded, got, want)
 		}
+
+		ob.Have.Edit("cp3", func(h *model.Host) { h.Unlisted = true })
+		if got := otherVoter(ob, "cp1"); got != "cp2" {
+			t.Errorf("%s have responded, and cp3 is unlisted: got %q, want cp2", responded, got)
+		}
 	}
 }
