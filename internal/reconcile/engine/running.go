@@ -226,10 +226,11 @@ func (e *Engine) EnvOn(ob *observe.Observation, id model.HostID) remote.Env { re
 func otherVoter(ob *observe.Observation, id model.HostID) (fallback model.HostID) {
 	for _, at := range ob.Have.Critical() {
 		member := ob.Have.Hosts[at].Etcd
-		if at == id || ob.Overdue(at) || !member.Healthy.Is(true) || !member.Member.Is(model.Voter) {
+		unconnected := ob.Have.Hosts[at].Unlisted // it is queried through another host
+		if at == id || unconnected || ob.Overdue(at) || !member.Healthy.Is(true) || !member.Member.Is(model.Voter) {
 			continue
 		}
-		if _, responded := ob.Etcd.Status[at]; responded && !ob.Have.Hosts[at].Unlisted { // that one is queried through another host
+		if _, responded := ob.Etcd.Status[at]; responded {
 			return at
 		}
 		fallback = cmp.Or(fallback, at)

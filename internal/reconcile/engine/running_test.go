@@ -25,5 +25,10 @@ func TestStepsPreferAVoterThatServesClients(t *testing.T) {
 		if got := otherVoter(ob, "cp1"); got != "cp2" {
 			t.Errorf("%s have responded, and cp3 is unlisted: got %q, want cp2", responded, got)
 		}
+
+		ob.Have.Edit("cp2", func(h *model.Host) { h.Unlisted = true })
+		if got := otherVoter(ob, "cp1"); got != "" {
+			t.Errorf("%s have responded, and both others are unlisted: got %q, to which there is no connection", responded, got)
+		}
 	}
 }
