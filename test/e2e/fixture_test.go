@@ -28,7 +28,7 @@ type fixture struct {
 var (
 	// One lab goes through the life of a systemd cluster. Hosts that are not in the cluster file are spares.
 	bare       = hosts(4, 2)
-	outdated   = bare.then(atVersion(upgradeFrom)).created("cp1", "cp2", "cp3", "w1", "w2")
+	outdated   = bare.then(beforeUpgrade).created("cp1", "cp2", "cp3", "w1", "w2")
 	twoWorkers = bare.created("cp1", "cp2", "cp3", "w1", "w2")
 	threeNodes = bare.created("cp1", "cp2", "cp3", "w1")
 	replaced   = bare.created("cp2", "cp3", "cp4", "w1")
@@ -42,8 +42,8 @@ var (
 
 	createdPair     = hosts(1, 1).created()
 	createdKubeadm  = hosts(3, 1).kubeadm().created()
-	outdatedKubeadm = hosts(3, 2).kubeadm().then(atVersion(upgradeFrom)).created()
-	outdatedSingle  = hosts(1, 1).kubeadm().then(atVersion(upgradeFrom)).created()
+	outdatedKubeadm = hosts(3, 2).kubeadm().then(beforeUpgrade).created()
+	outdatedSingle  = hosts(1, 1).kubeadm().then(beforeUpgrade).created()
 	drillable       = hosts(3, 2).then(forDrills).created()
 	movable         = hosts(3, 2).then(withVIPAndTunnel).created()
 	ipv6            = hosts(3, 2, "--ip", "6")
@@ -131,8 +131,10 @@ func (f fixture) isolated(store string) *fixture {
 	return f.on(upgradeTo)
 }
 
-func atVersion(version string) func(*testing.T, *cluster) {
-	return func(t *testing.T, c *cluster) { c.version(t, version) }
+// beforeUpgrade selects the version from which upgrades start. It fetches it first, because compiling takes longer than apply may.
+func beforeUpgrade(t *testing.T, c *cluster) {
+	fetchVersion(t, upgradeFrom)
+	c.version(t, upgradeFrom)
 }
 
 func emptyDefaultNamespace(t *testing.T, c *cluster) {

@@ -15,7 +15,7 @@ import (
 // testCreateKilled creates a cluster while quorate is killed again and again. cp3 can neither see the artifact store nor
 // fetch from other hosts, so it gets its binaries over SSH; w2 only lacks the store.
 func testCreateKilled(t *testing.T, c *cluster) {
-	c.version(t, upgradeFrom)
+	beforeUpgrade(t, c)
 	c.only(t, "cp1", "cp2", "cp3", "w1", "w2")
 	own := layout.Systemd().Own
 	c.on(t, "cp3", `nft "table inet e2e { chain out { type filter hook output priority 0; tcp dport $1 reject with tcp reset; }; }"`,

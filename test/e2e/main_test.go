@@ -70,12 +70,17 @@ func setUp(t *testing.T, withCoverage bool) {
 
 // fetchArtifacts fills the artifact store, which takes many minutes the first time.
 func fetchArtifacts(t *testing.T) {
-	files := strings.Fields(inFolder(t, ".", program, "artifacts", "build", "--test-image", "--skip-metrics-server",
-		"--kubernetes-version", kubernetes))
+	files := fetchVersion(t, kubernetes)
 	var err error
 	if images, err = onHosts(files[len(files)-1]); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// fetchVersion gets a version of Kubernetes without a time limit, and returns its files.
+func fetchVersion(t *testing.T, version string) []string {
+	return strings.Fields(inFolder(t, ".", program, "artifacts", "build", "--test-image", "--skip-metrics-server",
+		"--kubernetes-version", version))
 }
 
 // alone takes a file lock, so that a second suite with the same lab names waits.

@@ -28,7 +28,7 @@ echo 'ops ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ops; chmod 440 /etc/sudoers.d
 sudo --version 2>&1 | grep sudo-rs; awk --version | grep 'GNU Awk'`)
 	}
 	c.edit(t, func(f *spec.Cluster) { f.Spec.SSH.User = "ops" })
-	c.version(t, upgradeFrom)
+	beforeUpgrade(t, c)
 
 	c.on(t, "cp1", `mkdir -p "$1" && mount -o bind,noexec "$1" "$1"`, "/var/lib/quorate")
 	refused := c.apply(t).want(t, 3).says(t, "/var/lib/quorate is mounted with noexec")
