@@ -122,7 +122,7 @@ bench-vip: setup build ## measure virtual IP failover time with quorate-lb and w
 	@hack/bench-vip.sh bin/quorate-lb
 
 RECORDED := adopt adopt-grow adopt-roll-refusals adopt-swap adopt-endpoint adopt-keepalived adopt-accidents accidents inspect kubeadm \
-	kubespray-upgrade kubekey-upgrade units-adopt old-in-place
+	kubespray-upgrade kubekey-upgrade units-adopt old-in-place doctor recover
 recordings: setup artifacts ## record lab clusters again for the unit tests in test/replay; NAME="adopt" only those of some scenarios
 ifndef NAME
 	@go test -tags record -count=1 -timeout 0 -run '^TestRecord$$' ./test/replay

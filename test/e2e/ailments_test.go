@@ -59,13 +59,16 @@ sed 's|/etc/resolv.conf|127.0.0.1|' /root/dns | k replace -f -; k -n kube-system
 		"settings", "--allow-privileges"},
 }
 
-// ails injects the named fault, waits until doctor diagnoses it, and undoes it.
-func (c *cluster) ails(t *testing.T, name, host string) {
+// ails injects the named fault, waits until doctor diagnoses it, calls meanwhile, and undoes it.
+func (c *cluster) ails(t *testing.T, name, host string, meanwhile ...func()) {
 	t.Helper()
 	a := ailments[slices.IndexFunc(ailments, func(a ailment) bool { return a.name == name })]
 	defer c.on(t, host, ailmentTools+a.undo)
 	c.on(t, host, ailmentTools+a.do, c.Hosts[len(c.Hosts)-1].Address.String())
 	c.diagnosed(t, a.check, a.says)
+	for _, f := range meanwhile {
+		f()
+	}
 }
 
 // diagnosed waits until doctor's first cause comes from a check and contains says. If check is empty, it waits until doctor finds

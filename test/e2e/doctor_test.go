@@ -48,7 +48,9 @@ func testDoctor(t *testing.T, c *cluster) {
 	})
 	for _, a := range ailments {
 		c.diagnosed(t, "", "")
-		t.Run(a.name, func(t *testing.T) { c.ails(t, a.name, a.host) })
+		t.Run(a.name, func(t *testing.T) {
+			c.ails(t, a.name, a.host, func() { c.record(t, "fault "+a.name) })
+		})
 	}
 	c.diagnosed(t, "", "")
 	t.Run("slow disk", c.slowDisk)
@@ -57,6 +59,7 @@ func testDoctor(t *testing.T, c *cluster) {
 	c.diagnosed(t, "kubelet-certificate", "expired on")
 	c.expire(t, "cp1", cas, "/etc/kubernetes/pki")
 	c.diagnosed(t, "certificates", "apiserver")
+	c.record(t, "expired certificates")
 }
 
 // supportKeepsSecrets checks that a support bundle contains no secrets, even if a component has logged them.

@@ -32,6 +32,7 @@ func testRecover(t *testing.T, c *cluster) {
 	c.power(t, two, false)
 	c.power(t, three, false)
 	c.plan(t).want(t, 3).says(t, "bring back "+two+" or "+three, "quorate etcd recover -f "+filepath.Base(c.File))
+	c.record(t, "quorum lost", "etcd recover")
 	c.recover(t).want(t, 3).says(t, "What will be lost", two) // not confirmed
 	c.recover(t, "--yes").want(t, 0).says(t, "etcd is back")
 	c.holds(t, one, "kept", "hidden")
