@@ -226,7 +226,8 @@ func (e *Engine) EnvOn(ob *observe.Observation, id model.HostID) remote.Env { re
 func otherVoter(ob *observe.Observation, id model.HostID) (fallback model.HostID) {
 	for _, at := range ob.Have.Critical() {
 		member := ob.Have.Hosts[at].Etcd
-		unconnected := ob.Have.Hosts[at].Unlisted // it is queried through another host
+		facts, inspected := ob.Facts[at]
+		unconnected := ob.Have.Hosts[at].Unlisted && (!inspected || facts.Err != nil) // its status came through another host
 		if at == id || unconnected || ob.Overdue(at) || !member.Healthy.Is(true) || !member.Member.Is(model.Voter) {
 			continue
 		}

@@ -6,6 +6,8 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
@@ -29,6 +31,11 @@ func TestStepsPreferAVoterThatServesClients(t *testing.T) {
 		ob.Have.Edit("cp2", func(h *model.Host) { h.Unlisted = true })
 		if got := otherVoter(ob, "cp1"); got != "" {
 			t.Errorf("%s have responded, and both others are unlisted: got %q, to which there is no connection", responded, got)
+		}
+
+		ob.Facts = map[model.HostID]inspect.Facts{"cp2": {Err: host.ErrUnreachable}, "cp3": {}}
+		if got := otherVoter(ob, "cp1"); got != "cp3" {
+			t.Errorf("%s have responded, and quorate has logged in to the unlisted cp3: got %q", responded, got)
 		}
 	}
 }
