@@ -71,6 +71,7 @@ func (c *cluster) supportKeepsSecrets(t *testing.T, secrets ...string) {
 		c.on(t, "w1", `sed -n '/BEGIN.*KEY/,$p' /var/lib/kubelet/pki/kubelet-client-current.pem`), c.kubectl(t, "cp1", "create", "token", "default"),
 		regexp.MustCompile(`\w{6}\.\w{16}`).FindString(run(t, c.dir, "token", "create", "-f", c.File).want(t, 0).out))
 	c.on(t, "w1", `printf '%s\n' "$@" | sed 's/^/error: leaked /' | systemd-cat -t kubelet; journalctl --sync`, secrets...)
+	defer c.on(t, "w1", `journalctl --rotate && journalctl --vacuum-files=1`) // later recordings include the kubelet's log
 	const stored = "hush-in-a-Secret"
 	c.kubectl(t, "cp1", "create", "secret", "generic", "s", "--from-literal=a="+stored)
 	run(t, c.dir, "support", "--to", "s.tar.gz", "-f", c.File).want(t, 0)
