@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"log"
 	"maps"
@@ -90,7 +91,16 @@ func (u *upstream) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	request := Request{Host: u.host.config.Address, Name: r.Method + " " + u.addr + r.URL.RequestURI(), Args: r.Header.Get("Accept"),
 		Digest: host.Sum(body)}
-	e := u.host.recording.respond(request, func() Exchange { return u.forward(r, body) })
+	e := u.host.recording.respond(request, func() Exchange {
+		e := u.forward(r, body)
+		if abandoned := r.Context().Err() != nil; abandoned && e.Error != nil { // it only ended because quorate closed the connection
+			e.Error = failureOf(context.DeadlineExceeded)
+		}
+		return e
+	})
+	if e.Error != nil && errors.Is(e.Error, context.DeadlineExceeded) {
+		<-r.Context().Done() // quorate gives up, as it did in the lab
+	}
 	if e.Error != nil {
 		panic(http.ErrAbortHandler)
 	}
