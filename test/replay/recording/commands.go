@@ -29,6 +29,10 @@ const (
 // ownIndex is where the artifact store lists quorate-lb, below the cache directory.
 const ownIndex = "quorate/index/quorate-quorate-lb-own-amd64-acc77495724a.json"
 
+// timerDigest matches the digest of quorate itself in that list. A statically linked test binary passes for another build of quorate than
+// the maintenance timer's. Replacing the digest gives the same plans with cgo, where the list counts.
+var timerDigest = regexp.MustCompile(`("quorate": \{\s*"sha256": ")\w+`)
+
 // source is how to log in to the hosts that are being recorded.
 type source struct{ keyFile, knownHostsFile string }
 
@@ -90,7 +94,8 @@ func (r *Recording) prepare(t *testing.T) string {
 	t.Setenv("KUBECONFIG", os.DevNull)
 
 	if r.OwnIndex != "" {
-		testenv.CreateFile(t, filepath.Join(testenv.Must(os.UserCacheDir()), ownIndex), r.OwnIndex, 0o644)
+		index := timerDigest.ReplaceAllString(r.OwnIndex, "${1}"+host.Sum([]byte("another build")))
+		testenv.CreateFile(t, filepath.Join(testenv.Must(os.UserCacheDir()), ownIndex), index, 0o644)
 	}
 	key := encode("PRIVATE KEY", testenv.Must(x509.MarshalPKCS8PrivateKey(standInEC())))
 	testenv.WriteFile(t, filepath.Join(dir, "ssh.key"), key, 0o600)
