@@ -179,7 +179,7 @@ type runner struct {
 // requireSameCode ends a recorded run whose work tree was edited. Scenarios read scripts from there, and some compile it.
 func (r *runner) requireSameCode(t *testing.T) {
 	if r.commit != "" && !repository.Current(schedule.Pass{Commit: r.commit}) {
-		t.Fatal("the code has changed since this run began; start it again, from a clone if you want to go on editing")
+		t.Fatal("the code has changed since this run began, or git could not compare it; start again, from a clone if you go on editing")
 	}
 }
 
