@@ -45,6 +45,8 @@ type work struct {
 	mu        sync.Mutex
 	group     sync.WaitGroup
 	wake      chan struct{} // some step's Do has returned
+
+	leadersExitBy time.Time // see observeLeaders; zero if no step may have cost a lease
 }
 
 func (w *work) run(ctx context.Context) error {
@@ -75,6 +77,8 @@ func (w *work) run(ctx context.Context) error {
 			ob, err = w.retryRejected(ctx, ob)
 		case idle && sees == atRest && gated && !ob.Have.QuorumLost():
 			ob, err = w.passGate(ctx, ob)
+		case idle && sees == atRest && !w.leadersExitBy.IsZero():
+			ob, err = w.observeLeaders(ctx)
 		case idle && sees == atRest:
 			return w.end(ob)
 		case idle:
@@ -264,6 +268,9 @@ func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool
 			if w.done[r.about.Key()]++; w.done[r.about.Key()] <= maxDone {
 				r.quiet()
 				w.rejected.completed(r)
+				if r.mayHaveCostLease(took) {
+					w.leadersExitBy = time.Now().Add(leaseRequestTime)
+				}
 				w.tell(Event{Kind: StepDone, Step: &r.about, Took: seconds.Seconds(took)})
 				continue
 			}
