@@ -72,7 +72,7 @@ test: setup artifacts testsum ## lint, unit tests and the quick scenarios; all s
 	@$(TEST) $(UNIT) '$(E2E) -json -select quick'
 
 test-changed: setup artifacts testsum ## the scenarios that exercise the files changed since SINCE=main, of TIER=release
-	@$(TEST) '$(E2E) -json -record -resume -select $(or $(TIER),release) -changed-since $(or $(SINCE),main) $(PART)'
+	@$(TEST) '$(E2E) -json -record -resume -select "$(or $(TIER),release)" -changed-since $(or $(SINCE),main) $(PART)'
 
 test-stale: setup artifacts testsum ## the scenarios that have gone longest without a pass, for about MINUTES=30
 	@bin/testsum '$(E2E) -json -record -select release -stalest $(or $(MINUTES),30)m'
