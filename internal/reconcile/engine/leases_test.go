@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -49,6 +51,18 @@ func TestRunStartsALeaderThatExitsLate(t *testing.T) {
 		}
 		if exits == 0 {
 			t.Errorf("no restart of %s was slow enough", restarted)
+		}
+	}
+}
+
+func TestLostLeaseIsNotACrashLoop(t *testing.T) {
+	exited := service.State{CrashLooping: true}
+	f := inspect.Facts{Services: map[model.Component]service.State{model.Scheduler: exited, model.Kubelet: exited}}
+	l := leases{atRisk: []served{{"cp1", model.Scheduler}}}
+
+	for at, want := range map[served]bool{{"cp1", model.Scheduler}: false, {"cp1", model.Kubelet}: true, {"cp2", model.Scheduler}: true} {
+		if got := l.crashLooping(at.host, f)(at.what); got != want {
+			t.Errorf("%s on %s: got %t", at.what, at.host, got)
 		}
 	}
 }

@@ -40,13 +40,12 @@ type work struct {
 	rejected  rejections
 	lastKnown lastKnown
 	steady    steady
+	leases    leases
 	waits     bool // the wait for late components has been announced
 	starts    int  // how often the end of the run was put off for a service that was starting
 	mu        sync.Mutex
 	group     sync.WaitGroup
 	wake      chan struct{} // some step's Do has returned
-
-	leadersExitBy time.Time // see observeLeaders; zero if no step may have cost a lease
 }
 
 func (w *work) run(ctx context.Context) error {
@@ -75,10 +74,10 @@ func (w *work) run(ctx context.Context) error {
 		case idle && sees == atRest && !w.rejected.steps.IsEmpty():
 			sees = allNow
 			ob, err = w.retryRejected(ctx, ob)
+		case idle && sees == atRest && !w.leases.exitBy.IsZero():
+			ob, err = w.observeLeaders(ctx)
 		case idle && sees == atRest && gated && !ob.Have.QuorumLost():
 			ob, err = w.passGate(ctx, ob)
-		case idle && sees == atRest && !w.leadersExitBy.IsZero():
-			ob, err = w.observeLeaders(ctx)
 		case idle && sees == atRest:
 			return w.end(ob)
 		case idle:
@@ -200,6 +199,7 @@ func (w *work) begin(ctx context.Context, ob *observe.Observation, st plan.Stage
 			r.exits[v], r.looping[v] = is.Restarts, is.CrashLooping
 		}
 		r.dnsExits = dnsExits(ob)
+		r.env.CrashLooping = w.leases.crashLooping(r.about.Host, ob.Facts[r.about.Host])
 		r.env.Progress = w.progress(r)
 		reports, quiet := context.WithCancel(ctx)
 		r.quiet = quiet
@@ -268,9 +268,7 @@ func (w *work) finish(ctx context.Context, ob *observe.Observation) (failed bool
 			if w.done[r.about.Key()]++; w.done[r.about.Key()] <= maxDone {
 				r.quiet()
 				w.rejected.completed(r)
-				if r.mayHaveCostLease(took) {
-					w.leadersExitBy = time.Now().Add(leaseRequestTime)
-				}
+				w.leases.note(r, took)
 				w.tell(Event{Kind: StepDone, Step: &r.about, Took: seconds.Seconds(took)})
 				continue
 			}
