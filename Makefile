@@ -93,7 +93,7 @@ scenarios: ## list the scenarios with their tier, budget and last pass; SINCE=ma
 	@$(E2E) -v -dry-run -select '$(or $(TIER),release benchmark)' $(if $(SINCE),-changed-since $(SINCE)) $(PART) | $(LISTING)
 
 unproven: ## list the scenarios of TIER=release that lack a pass on the code that they exercise
-	@$(E2E) -v -dry-run -resume -select $(or $(TIER),release) | $(LISTING)
+	@$(E2E) -v -dry-run -resume -select '$(or $(TIER),release)' | $(LISTING)
 
 stale-warning:
 	@$(E2E) -v -dry-run -resume -select release | awk '/^e2e: / { if (++n <= 10) names = names " " $$2; else if (n == 11) names = names " ..." } \
