@@ -59,6 +59,8 @@ case $kubernetes in 1.30.*) # its kube-proxy has nftables as an alpha feature
 	version=v1beta3 args='{event-ttl: 2h}' gates='featureGates: {NFTablesProxyMode: true}' since31='# '
 	ignored=$ignored,FileExisting-conntrack ;;
 esac
+# This check should only warn about a proxy. Older versions put an IPv4 address in brackets, which fails it if Go 1.26 built them.
+case $kubernetes in 1.3[0-3].*) ignored=${ignored:+$ignored,}HTTPProxyCIDR ;; esac
 if [ -n "${ETCD:-}" ]; then # on hosts of its own; control planes get a client's certificate
 	dir=$(mktemp -d)
 	KUBERNETES=$kubernetes QUORATE=$(realpath "$(command -v "$quorate")") sh "$here/etcd.sh" "$lab" "$dir" $ETCD
