@@ -227,7 +227,7 @@ kind: InitConfiguration
 certificateKey: abababababababababababababababababababababababababababababababab
 bootstrapTokens: [{token: bench0.0123456789abcdef, usages: [signing, authentication], groups: ['system:bootstrappers:kubeadm:default-node-token']}]
 localAPIEndpoint: {advertiseAddress: %s, bindPort: 6443}
-nodeRegistration: {criSocket: 'unix:///run/containerd/containerd.sock', ignorePreflightErrors: [SystemVerification]}
+nodeRegistration: {criSocket: 'unix:///run/containerd/containerd.sock', ignorePreflightErrors: [SystemVerification, HTTPProxyCIDR]}
 ---
 apiVersion: kubeadm.k8s.io/v1beta4
 kind: ClusterConfiguration
