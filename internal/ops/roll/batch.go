@@ -150,8 +150,7 @@ func (r *Roll) mayGoDown(st plan.Stage, begun bool) error {
 		if !begun {
 			err = cmp.Or(t.Need(c), r.seen.API.Err, lostWorker(r.Change.Plan().Have, c))
 		}
-		if now := plan.Alone(c, t); err == nil && now.Risk == plan.Outage &&
-			(st.Risk != plan.Outage || len(lists.Without(now.Reasons, st.Reasons)) > 0) {
+		if now := plan.Alone(c, t); err == nil && now.AddsOutage(st) {
 			err = fmt.Errorf("it is now riskier than the plan you approved (%s)", strings.Join(now.Reasons, "; "))
 		}
 		if err != nil {

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -66,7 +65,7 @@ func (j *judge) vital(id model.HostID, before model.Host, change func(*model.Clu
 }
 
 // verdict assesses steps that run in parallel. It returns the worse of the risks during and after them, with its reasons.
-func (j *judge) verdict(steps []Step) (Risk, []string) {
+func (j *judge) verdict(steps []Step) (Risk, []harm) {
 	own := map[model.HostID]bool{}
 	for _, s := range steps {
 		own[s.About().Host] = true
@@ -98,16 +97,16 @@ func (j *judge) verdict(steps []Step) (Risk, []string) {
 		return h
 	}
 	during, after := health(Step.Interim), health(Step.Effect)
-	r1, says1 := j.compare(during, own, "while this runs")
+	r1, says1 := j.compare(during, own, false)
 	if says := j.blind(steps...); r1 == Safe && len(says) > 0 {
 		r1, says1 = Exposed, says
 	}
 	if n := longest(steps); r1 == Outage && n > 0 {
 		for i := range says1 {
-			says1[i] += fmt.Sprintf(" (for about %d s)", n)
+			says1[i].seconds = n
 		}
 	}
-	r2, says2 := j.compare(after, nil, "from then on")
+	r2, says2 := j.compare(after, nil, true)
 	if r2 > r1 || r2 == r1 && len(says1) == 0 {
 		return r2, says2
 	}
@@ -132,7 +131,7 @@ func (j *judge) worse(id model.HostID) (yes bool) {
 
 // blind returns a warning for each etcd member or API server that the steps restart while the control plane is down. Health cannot show
 // the cost of that: the component may have been about to recover.
-func (j *judge) blind(steps ...Step) (says []string) {
+func (j *judge) blind(steps ...Step) (says []harm) {
 	if j.before.Etcd && j.before.API {
 		return nil
 	}
@@ -147,8 +146,7 @@ func (j *judge) blind(steps ...Step) (says []string) {
 			j.c.Try(s.Effect, func() { stays = j.c.Hosts[id].Components[v].Running.Is("") }, id)
 			j.c.Try(s.Interim, func() {
 				if h := j.c.Hosts[id]; !stays && h.Components[v].Running.Is("") {
-					says = append(says, fmt.Sprintf("EXPOSED: nothing is serving, and %s on %s is running: restarting it may interrupt a component that "+
-						"is about to recover", v, id))
+					says = append(says, harm{kind: blindRestart, hosts: []model.HostID{id}, subject: v.String()})
 				}
 			}, id)
 		}
@@ -169,24 +167,24 @@ func longest(steps []Step) (n int) {
 }
 
 // compare returns the risk of h relative to the health before the stage, with its reasons. The hosts in own may lose their route.
-func (j *judge) compare(h model.Health, own map[model.HostID]bool, when string) (Risk, []string) {
-	var says []string
+func (j *judge) compare(h model.Health, own map[model.HostID]bool, lasting bool) (Risk, []harm) {
+	var says []harm
 	if j.before.Etcd && !h.Etcd {
-		says = append(says, "OUTAGE: "+when+", etcd has no quorum: nothing can be written")
+		says = append(says, harm{kind: quorumLost, lasting: lasting})
 	}
 	if j.before.API && !h.API {
-		says = append(says, "OUTAGE: "+when+", no API server responds")
+		says = append(says, harm{kind: apiLost, lasting: lasting})
 	} else if j.before.API {
 		lost := slices.DeleteFunc(minus(h.Stranded, j.before.Stranded), func(id model.HostID) bool {
 			was := j.c.Hosts[id]
 			return own[id] || !was.Runs(model.Kubelet) // a stopped kubelet has nothing to lose
 		})
 		if len(lost) > 0 {
-			says = append(says, fmt.Sprintf("OUTAGE: %s, %s cannot reach an API server", when, model.Join(lost, ", ")))
+			says = append(says, harm{kind: hostsStranded, lasting: lasting, hosts: lost})
 		}
 		for _, client := range j.before.Clients {
 			if !slices.Contains(h.Clients, client) {
-				says = append(says, fmt.Sprintf("OUTAGE: %s, %s will be cut off", when, client.Name))
+				says = append(says, harm{kind: clientCutOff, lasting: lasting, subject: client.Name})
 			}
 		}
 	}
@@ -197,8 +195,7 @@ func (j *judge) compare(h model.Health, own map[model.HostID]bool, when string) 
 		return Safe, nil // something that does not work yet cannot be lost
 	}
 	if fatal := minus(h.Fatal, j.before.Fatal); len(fatal) > 0 {
-		return Exposed, []string{fmt.Sprintf("EXPOSED: %s, losing %s stops the control plane", when,
-			model.Join(fatal, " or "))}
+		return Exposed, []harm{{kind: singlePoint, lasting: lasting, hosts: fatal}}
 	}
 	return Safe, nil
 }

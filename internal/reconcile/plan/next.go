@@ -75,7 +75,7 @@ func (j *judge) unavoidable(ready, running []Step, paper, done, want model.Clust
 		}
 		now := []Step{ready[i]}
 		risk, says := j.verdict(append(now, running...))
-		if risk != Exposed || !slices.Equal(says, st.Reasons) {
+		if risk != Exposed || !slices.EqualFunc(says, st.harms, harm.same) {
 			return Stage{}
 		}
 		// Two voters are worse than one, so promote the second only when the third can follow.
@@ -86,7 +86,7 @@ func (j *judge) unavoidable(ready, running []Step, paper, done, want model.Clust
 		}
 		after := j.c.Clone()
 		now[0].Effect(&after)
-		return Stage{Steps: now, Risk: risk, Reasons: says, After: after}
+		return Stage{Steps: now, Risk: risk, Reasons: describeHarms(says), After: after, harms: says}
 	}
 	return Stage{}
 }

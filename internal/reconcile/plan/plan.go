@@ -156,6 +156,8 @@ type Stage struct {
 	Reasons []string // the sentences that explain the risk
 	After   model.Cluster
 	Stop    string // the versions that the stage works toward, in an upgrade with intermediate versions
+
+	harms []harm // what the planner has foreseen; Reasons is only for display
 }
 
 // Plan is the sequence of stages from the observed state to the desired state.
@@ -319,7 +321,7 @@ func pick(c *model.Cluster, ready []Step) Stage {
 	risk, says := j.verdict(chosen)
 	after := c.Clone()
 	Complete(&after, chosen...)
-	return Stage{Steps: chosen, Risk: risk, Reasons: says, After: after}
+	return Stage{Steps: chosen, Risk: risk, Reasons: describeHarms(says), After: after, harms: says}
 }
 
 // sideBySide drops the steps that would interfere with an earlier one in the same stage. Steps on one host run in parallel only if each
