@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -56,7 +55,10 @@ func notYet(err error) string {
 	if err == remote.ErrNotYet {
 		return "the cluster is not ready for this step yet"
 	}
-	return strings.TrimPrefix(err.Error(), remote.ErrNotYet.Error()+": ")
+	if early, ok := err.(remote.NotYetError); ok { // a wrapped one keeps its context
+		return early.Reason.Error()
+	}
+	return err.Error()
 }
 
 // report emits Waiting events for a step until ctx ends.

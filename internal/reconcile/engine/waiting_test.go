@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -45,7 +44,7 @@ func TestNoSilentOrEndlessWait(t *testing.T) {
 		"stuck":      {stalling{applied, remote.Evidence{Lines: lines, Stuck: errors.New("cannot start")}}, 1, 20 * time.Second, "FailedMount"},
 		"unchanging": {stalling{applied, remote.Evidence{Lines: lines, Settled: true}}, 1, 4 * time.Minute, "FailedMount"},
 		"pulling":    {stalling{applied, remote.Evidence{Lines: []string{"event: Pulling"}}}, 3, 10 * time.Minute, "Pulling"},
-		"too early": {stalling{do: func(context.Context) error { return fmt.Errorf("%w: pods remaining: a/b", remote.ErrNotYet) }},
+		"too early": {stalling{do: func(context.Context) error { return remote.NotYet("pods remaining: a/b") }},
 			3, 10 * time.Minute, "pods remaining: a/b"},
 		"hanging": {stalling{do: func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }}, 3, 10 * time.Minute, ""},
 	} {

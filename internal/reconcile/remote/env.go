@@ -87,6 +87,17 @@ func (k Kept) String() string {
 // that the Env lacks.
 var ErrNotYet = errors.New("not yet")
 
+// NotYetError is ErrNotYet with a reason.
+type NotYetError struct{ Reason error }
+
+// NotYet returns a NotYetError whose reason is formatted as by fmt.Errorf.
+func NotYet(format string, args ...any) error { return NotYetError{fmt.Errorf(format, args...)} }
+
+func (e NotYetError) Error() string { return fmt.Sprintf("%v: %v", ErrNotYet, e.Reason) }
+
+// Unwrap returns ErrNotYet and the reason.
+func (e NotYetError) Unwrap() []error { return []error{ErrNotYet, e.Reason} }
+
 var ErrNoKeys = errors.New("the cluster's keys could not be read from any control plane node")
 
 // ID returns the name of the step's host. Host must not be nil.

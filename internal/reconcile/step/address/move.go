@@ -225,7 +225,7 @@ func (s FinishMove) restartNetwork(ctx context.Context, e remote.Env) error {
 		return err
 	}
 	if s.move.From.Has(node.Address) && !s.move.NoNodeIP {
-		return fmt.Errorf("%w: its Node still has the address %s, which its kubelet reports (see --node-ip)", remote.ErrNotYet, node.Address)
+		return remote.NotYet("its Node still has the address %s, which its kubelet reports (see --node-ip)", node.Address)
 	}
 	if run.RestartsProxy(e.Have.At(s.ID), s.Want) {
 		if _, err := remote.Sh(ctx, e, "restart kube-proxy", `systemctl restart "$1"`, e.Goal.Layout.Service(model.KubeProxy)); err != nil {

@@ -3,7 +3,6 @@ package membership
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"quorate.dev/quorate/internal/client/etcd"
@@ -31,7 +30,7 @@ func listed(ctx context.Context, e remote.Env, c *etcd.Client, id model.HostID) 
 // retryIfEarly wraps etcd's two "too early" errors in ErrNotYet.
 func retryIfEarly(err error) error {
 	if errors.Is(err, etcd.ErrNotCaughtUp) || errors.Is(err, etcd.ErrNotSettled) {
-		return fmt.Errorf("%w: %w", remote.ErrNotYet, err)
+		return remote.NotYet("%w", err)
 	}
 	return err
 }

@@ -119,11 +119,11 @@ func (s Drain) Do(ctx context.Context, e remote.Env) error {
 		e.Say("%s: its kubelet no longer reports to the API; not waiting for these pods: %s", s.ID, strings.Join(stay, ", "))
 		return c.GiveUpDrain(ctx, node)
 	case len(stay) == 0 && changed:
-		return fmt.Errorf("%w: a pod may still be arriving", remote.ErrNotYet)
+		return remote.NotYet("a pod may still be arriving")
 	case len(stay) == 0:
 		return nil
 	case time.Now().Before(e.Drain.Until):
-		return fmt.Errorf("%w: pods remaining: %s", remote.ErrNotYet, strings.Join(stay, ", "))
+		return remote.NotYet("pods remaining: %s", strings.Join(stay, ", "))
 	case !e.Drain.Force:
 		return fmt.Errorf("%w: drain timed out; pods remaining: %s; the node stays cordoned. "+
 			"Make room for them, or use a longer --drain-timeout, or --force-drain, which proceeds without them", remote.ErrBlocked,
@@ -156,7 +156,7 @@ func (s Drain) awaitSuccessors(e remote.Env, pods []kubeapi.Pod, ready func(mode
 	switch {
 	case len(notReady) == 0:
 	case time.Now().Before(e.Drain.Until):
-		return fmt.Errorf("%w: %s", remote.ErrNotYet, why)
+		return remote.NotYet("%s", why)
 	case !e.Drain.Force:
 		return fmt.Errorf("%w: %s. Find the cause with quorate doctor and try again, or use --force-drain, which evicts the pods "+
 			"anyway", remote.ErrBlocked, why)

@@ -124,7 +124,7 @@ func (s ConfigureNode) Do(ctx context.Context, e remote.Env) error {
 	if err := remote.RegisterNode(ctx, e); err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: the kubelet has not registered its node", remote.ErrNotYet)
+	return remote.NotYet("the kubelet has not registered its node")
 }
 
 func (s ConfigureNode) configure(ctx context.Context, e remote.Env, h *goal.Host, c *kubeapi.Client) error {
@@ -162,11 +162,11 @@ func (s ConfigureNode) configure(ctx context.Context, e remote.Env, h *goal.Host
 func readyAgain(ctx context.Context, c *kubeapi.Client, name, kubelet string) error {
 	switch n, err := c.Node(ctx, name); {
 	case err != nil:
-		return fmt.Errorf("%w: %w", remote.ErrNotYet, err)
+		return remote.NotYet("%w", err)
 	case kubelet != "" && !precond.SameMinor(n.Version, kubelet):
-		return fmt.Errorf("%w: the new kubelet has not reported yet, so the node stays cordoned", remote.ErrNotYet)
+		return remote.NotYet("the new kubelet has not reported yet, so the node stays cordoned")
 	case !n.Ready:
-		return fmt.Errorf("%w: the node is not Ready, so it stays cordoned", remote.ErrNotYet)
+		return remote.NotYet("the node is not Ready, so it stays cordoned")
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package run
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"quorate.dev/quorate/internal/config/release"
@@ -62,7 +61,7 @@ func (s Step) etcdSettled(ctx context.Context, e remote.Env) error {
 	}
 	is, err := c.Status(ctx)
 	if err == nil && release.Minor(is.Version) >= 6 && !precond.SameMinor(is.Storage, is.Version) {
-		return fmt.Errorf("%w: its etcd %s still uses the previous minor version's storage format", remote.ErrNotYet, is.Version)
+		return remote.NotYet("its etcd %s still uses the previous minor version's storage format", is.Version)
 	}
 	return err
 }
