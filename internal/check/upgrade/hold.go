@@ -47,7 +47,7 @@ func (r Report) Blockers(have model.Cluster, o Overrides) []plan.Refused {
 
 // UpTo leaves out the findings that affect only minor versions after the given one.
 func (r Report) UpTo(version string) Report {
-	r.Findings = lists.Where(r.Findings, func(f finding.Finding) bool { return r.timings[f.String()].before.In(version) })
+	r.Findings = lists.Where(r.Findings, func(f finding.Finding) bool { return release.Since(f.Timing.Before).In(version) })
 	return r
 }
 
@@ -55,7 +55,7 @@ func (r Report) UpTo(version string) Report {
 // version are left to the check before the next minor version, because the interruption may have caused them.
 func (r Report) FirstBlocked(o Overrides, resumes bool) (first release.Since) {
 	for _, f := range lists.Where(r.Findings, o.blocks) {
-		if at := r.affects(f); (first == 0 || at < first) && (!resumes || r.timings[f.String()].before != 0) {
+		if at := r.affects(f); (first == 0 || at < first) && (!resumes || f.Timing.Before != 0) {
 			first = at
 		}
 	}

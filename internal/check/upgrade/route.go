@@ -64,18 +64,22 @@ var pluralFix = strings.NewReplacer("remove it ", "remove them ", "move its ", "
 
 // merged combines similar findings, such as those for one feature gate in every component on every host.
 func (l *checker) merged(all []finding.Finding) (out Findings) {
-	var groups lists.Groups[string, finding.Finding]
-	for _, f := range all {
-		key := f.String()
-		if heading := l.timings[key].heading; heading != "" {
-			key = f.Check + heading
+	type groupKey struct {
+		check, heading string
+		index          int // keeps the findings without a heading apart
+	}
+	var groups lists.Groups[groupKey, finding.Finding]
+	for i, f := range all {
+		key := groupKey{index: i}
+		if f.Timing.Heading != "" {
+			key = groupKey{check: f.Check, heading: f.Timing.Heading}
 		}
 		groups.Add(key, f)
 	}
 	for _, group := range groups.All() {
 		f := group[0]
-		if items := lists.Set(lists.Map(group, func(f finding.Finding) string { return l.timings[f.String()].item })); len(items) > 1 {
-			f.Problem, f.Fix = l.timings[f.String()].heading+": "+some(items), pluralFix.Replace(f.Fix)
+		if items := lists.Set(lists.Map(group, func(f finding.Finding) string { return f.Timing.Item })); len(items) > 1 {
+			f.Problem, f.Fix = f.Timing.Heading+": "+some(items), pluralFix.Replace(f.Fix)
 		}
 		if fixes := lists.Set(lists.Map(group, func(f finding.Finding) string { return f.Fix })); len(fixes) > 1 {
 			f.Fix += " (-o json lists every place)"

@@ -9,36 +9,26 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// timing is the place of a finding on the route. A finding without one applies to any upgrade.
-type timing struct {
-	before release.Since // the first minor version that it affects
-	// The route prints findings with the same heading as one, which lists their items.
-	heading, item string
-}
-
 // timed records findings that share a timing.
 type timed struct {
-	timing
+	timing finding.Timing
 	report *Report
 }
 
 // before returns a recorder for findings that affect a minor version and all later ones.
 func (l *checker) before(minor release.Since) timed {
-	return timed{timing{before: min(max(minor, l.first()), l.last())}, &l.Report}
+	return timed{finding.Timing{Before: int(min(max(minor, l.first()), l.last()))}, &l.Report}
 }
 
 func (t timed) under(heading, item string) timed {
-	t.heading, t.item = heading, plain.Line(item)
+	t.timing.Heading = heading
+	t.timing.Item = plain.Line(item)
 	return t
 }
 
 func (t timed) note(level finding.Level, check, fix, format string, args ...any) {
-	f := finding.Finding{Level: level, Check: check, Fix: fix, Problem: plain.Line(fmt.Sprintf(format, args...))}
+	f := finding.Finding{Level: level, Check: check, Fix: fix, Problem: plain.Line(fmt.Sprintf(format, args...)), Timing: t.timing}
 	(*finding.List)(&t.report.Findings).Add(f)
-	if t.report.timings == nil {
-		t.report.timings = map[string]timing{}
-	}
-	t.report.timings[f.String()] = t.timing
 }
 
 // running returns the version of the newest API server, or "".
@@ -66,8 +56,8 @@ func (r Report) last() release.Since { return release.Since(release.Minor(r.To))
 
 // affects returns the first minor version that a finding affects.
 func (r Report) affects(f finding.Finding) release.Since {
-	if t := r.timings[f.String()]; t.before != 0 {
-		return t.before
+	if f.Timing.Before != 0 {
+		return release.Since(f.Timing.Before)
 	}
 	return min(max(r.first(), release.Upgrades+1), r.last())
 }

@@ -26,8 +26,7 @@ type Report struct {
 	Findings Findings `json:"findings"`
 	Route    []Stage  `json:"route,omitempty"`
 
-	timings map[string]timing // by the text of a finding
-	routeTo string            // where Route ends
+	routeTo string // where Route ends
 }
 
 // Findings concern the whole cluster.

@@ -35,6 +35,17 @@ type Finding struct {
 	Line     int      `json:"-"` // 0 if unknown
 	Impact   string   `json:"-"` // what the problem means for the cluster
 	Symptoms []string `json:"-"` // other problems that it may explain
+	ByApply  bool     `json:"-"` // the fix begins with an apply, so whatever blocks a plan must be resolved first
+	Timing   Timing   `json:"-"`
+
+	hosts []string // the hosts that List.Add has named in Host
+}
+
+// Timing is the place of a finding on the route of an upgrade. A finding without one applies to any upgrade.
+type Timing struct {
+	Before int // the first minor version that it affects
+	// The route prints findings with the same heading as one, which lists their items.
+	Heading, Item string
 }
 
 // Summary returns the finding on one line, for a plan or an error message.
@@ -80,13 +91,33 @@ type List []Finding
 // Add appends a finding unless the list already has it. If the list has the same finding for another host, that one names both.
 func (l *List) Add(f Finding) {
 	for i, old := range *l {
-		hosts := old.Host
-		if old.Host = f.Host; old.String() == f.String() && (hosts == "") == (f.Host == "") {
-			(*l)[i].Host = strings.Join(lists.Add(strings.Split(hosts, ", "), f.Host), ", ")
-			return
+		if !old.repeats(f) {
+			continue
 		}
+
+		hosts := lists.Add(old.allHosts(), f.allHosts()...)
+		if len(hosts) > 1 {
+			(*l)[i].hosts = hosts
+			(*l)[i].Host = strings.Join(hosts, ", ")
+		}
+		return
 	}
 	*l = append(*l, f)
+}
+
+// repeats reports whether two findings differ at most in which hosts they name.
+func (f Finding) repeats(other Finding) bool {
+	sameKind := f.Check == other.Check && f.Level == other.Level && f.Timing.Before == other.Timing.Before
+	samePlace := f.File == other.File && f.Line == other.Line && (f.Host == "") == (other.Host == "")
+	sameProblem := f.Problem == other.Problem && f.Impact == other.Impact && slices.Equal(f.Symptoms, other.Symptoms)
+	return sameKind && samePlace && sameProblem && f.Fix == other.Fix
+}
+
+func (f Finding) allHosts() []string {
+	if f.hosts == nil {
+		return []string{f.Host}
+	}
+	return slices.Clone(f.hosts)
 }
 
 // Addf adds a finding whose problem is formatted.

@@ -2,7 +2,6 @@ package units
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net"
 	"net/url"
@@ -41,12 +40,17 @@ type maker struct {
 
 func (m *maker) refuse(format string, args ...any) { m.no = append(m.no, fmt.Sprintf(format, args...)) }
 
+// refusals are the reasons why no file can be written.
+type refusals []string
+
+func (r refusals) Error() string { return strings.Join(r, "; also: ") }
+
 // File returns the cluster file, or an error that lists every reason why none can be written.
 func (c Cluster) File(o Options) ([]byte, error) {
 	m := &maker{Cluster: c, Options: o}
 	m.compose()
 	if len(m.no) > 0 {
-		return nil, errors.New(strings.Join(m.no, "; also: "))
+		return nil, refusals(m.no)
 	}
 	head := fmt.Sprintf("# Written by quorate adopt on %s. Anything not specified here keeps its existing configuration.\n",
 		o.Now.UTC().Format(time.DateOnly))

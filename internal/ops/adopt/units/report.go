@@ -2,6 +2,7 @@ package units
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -42,6 +43,8 @@ type Report struct {
 	Refused   string   `json:"refused,omitempty"`
 	Works     []string `json:"works"`
 	WorksNot  []string `json:"worksNot"`
+
+	reasons refusals // the parts of Refused
 }
 
 // The operations that such a cluster supports, with and without a cluster file.
@@ -68,6 +71,10 @@ func (c Cluster) Report(refused error) Report {
 	r := Report{Cluster: c, Findings: c.findings(), Works: always}
 	if refused != nil {
 		r.Refused, r.WorksNot = refused.Error(), []string{"every command that needs a cluster file, since none could be written"}
+		r.reasons = refusals{r.Refused}
+		if all, ok := errors.AsType[refusals](refused); ok {
+			r.reasons = all
+		}
 		return r
 	}
 	r.Supported, r.Works, r.WorksNot = true, slices.Concat(withFile, always), worksNot
@@ -108,7 +115,7 @@ func (r Report) Text() string {
 		b.WriteString("\nFindings\n" + finding.Text(r.Findings))
 	}
 	if r.Refused != "" {
-		fmt.Fprintf(&b, "\nNo cluster file can be written\n  %s\n", strings.ReplaceAll(r.Refused, "; also: ", "\n  "))
+		fmt.Fprintf(&b, "\nNo cluster file can be written\n  %s\n", strings.Join(r.reasons, "\n  "))
 	}
 	fmt.Fprintf(&b, "\nSupported on this cluster\n  %s\nNot supported\n  %s\n",
 		strings.Join(r.Works, "\n  "), strings.Join(r.WorksNot, "\n  "))
