@@ -79,7 +79,7 @@ func (s *session) diagnose(cmd *cobra.Command, ob *observe.Observation) doctor.R
 	st, api := status.Of(ob, nil, "", time.Now()), s.engine.AnyAPI(cmd.Context(), ob)
 	seen := doctor.Gather(cmd.Context(), ob, s.hosts, api)
 	seen.MeasureEtcd(cmd.Context(), s.engine.EtcdOn)
-	r := seen.Judge(st.Failures(), st.Unknown)
+	r := seen.Judge(st.Down(), st.Unknown)
 	if len(ob.LoggedIn()) == 0 || plan.Make(ob.Have, ob.Goal.Want, step.Rules()).Empty() && !s.engine.KeepsVersions() {
 		return r
 	}

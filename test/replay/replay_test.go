@@ -63,7 +63,7 @@ func replayLater(t *testing.T, state, addedSpec string, after time.Duration) (o 
 		time.Sleep(time.Until(s.At) + after)
 		ob := r.observe(t, s, addedSpec)
 		o = judge(ob)
-		o.doctor = doctor.Gather(t.Context(), ob, diagnosed, nil).Judge(o.status.Failures(), o.status.Unknown)
+		o.doctor = doctor.Gather(t.Context(), ob, diagnosed, nil).Judge(o.status.Down(), o.status.Unknown)
 	})
 	t.Logf("plan:\n%s\nstatus:\n%s\ndoctor:\n%s", o.plan.Text(), o.status.Text(), o.doctor.Text())
 	return o

@@ -118,10 +118,9 @@ var checks = []struct {
 	{"version", (*Seen).stalePackages, "version"},
 }
 
-// Judge runs the checks and returns the diagnosis. problems and unknown come from the cluster's status.
-func (s *Seen) Judge(problems, unknown []string) Report {
-	r := Report{Unknown: append(append([]string{}, unknown...), s.unknown...),
-		Symptoms: slices.DeleteFunc(append([]string{}, problems...), func(p string) bool { return slices.Contains(unknown, p) })}
+// Judge runs the checks and returns the diagnosis. down and unknown come from the cluster's status.
+func (s *Seen) Judge(down, unknown []string) Report {
+	r := Report{Unknown: append(append([]string{}, unknown...), s.unknown...), Symptoms: append([]string{}, down...)}
 	r.Unknown = append(r.Unknown, podnetwork.Omissions(s.network, func(r podnetwork.Result) []string { return r.Unknown })...)
 	r.Skipped = append([]string{}, podnetwork.Omissions(s.network, func(r podnetwork.Result) []string { return r.Skipped })...)
 	r.Skipped = append(r.Skipped, s.missingAdminConfs()...)

@@ -18,7 +18,7 @@ type OtherCertificate struct {
 }
 
 // Failures returns the problems other than risks: what is down, or could not be queried.
-func (s Status) Failures() []string { return lists.Without(s.Problems, s.AtRisk) }
+func (s Status) Failures() []string { return s.problemsOf(problemDown, problemUnknown) }
 
 // risks reports upcoming expiries, a stopped maintenance timer, and failing backups.
 func (s *Status) risks(ob *observe.Observation, now time.Time) {
@@ -45,8 +45,8 @@ func (s *Status) risks(ob *observe.Observation, now time.Time) {
 			notes.Add(r.Finding)
 		}
 	}
-	s.AtRisk = append(s.AtRisk, lists.Map(atRisk, finding.Finding.Summary)...)
-	s.Problems = append(append(s.Problems, lists.Map(down, finding.Finding.Summary)...), s.AtRisk...)
+	s.addProblems(problemDown, lists.Map(down, finding.Finding.Summary)...)
+	s.addProblems(problemAtRisk, lists.Map(atRisk, finding.Finding.Summary)...)
 	s.Notes = append(s.Notes, lists.Map(notes, finding.Finding.Summary)...)
 }
 

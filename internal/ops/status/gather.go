@@ -235,7 +235,7 @@ func (s *Status) certs(ob *observe.Observation, now time.Time) {
 			s.Certificates = append(s.Certificates, c)
 		}
 	}
-	s.Problems = append(s.Problems, briefly(expired, "have expired")...)
+	s.addProblems(problemDown, briefly(expired, "have expired")...)
 	s.Notes = slices.Concat(s.Notes, briefly(others, "need to be issued"), ob.ExpiredKubeconfigs(now))
 }
 

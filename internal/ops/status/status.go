@@ -56,6 +56,8 @@ type Status struct {
 
 	blind      bool // no host in the file could be queried
 	overridden bool // a drop-in replaces the command of a unit
+
+	problems []problem
 }
 
 // Host is the state of one host.
@@ -175,14 +177,53 @@ func Of(ob *observe.Observation, p *plan.Plan, noPlan string, now time.Time) Sta
 	return s
 }
 
+type problemKind uint8
+
+const (
+	problemDown problemKind = iota
+	problemUnknown
+	problemAtRisk
+)
+
+// problem is an entry of Problems, with its kind.
+type problem struct {
+	kind problemKind
+	text string
+}
+
+func (s *Status) addProblems(kind problemKind, texts ...string) {
+	for _, text := range texts {
+		s.problems = append(s.problems, problem{kind, text})
+	}
+
+	s.Problems = append(s.Problems, texts...)
+	switch kind {
+	case problemUnknown:
+		s.Unknown = append(s.Unknown, texts...)
+	case problemAtRisk:
+		s.AtRisk = append(s.AtRisk, texts...)
+	}
+}
+
+// Down returns the problems that are neither risks nor failed queries.
+func (s Status) Down() []string { return s.problemsOf(problemDown) }
+
+func (s Status) problemsOf(kinds ...problemKind) (texts []string) {
+	for _, p := range s.problems {
+		if slices.Contains(kinds, p.kind) {
+			texts = append(texts, p.text)
+		}
+	}
+	return texts
+}
+
 func (s *Status) problem(format string, args ...any) {
-	s.Problems = append(s.Problems, fmt.Sprintf(format, args...))
+	s.addProblems(problemDown, fmt.Sprintf(format, args...))
 }
 
 // unsure records a problem that consists only of a failed query.
 func (s *Status) unsure(format string, args ...any) {
-	s.problem(format, args...)
-	s.Unknown = append(s.Unknown, s.Problems[len(s.Problems)-1])
+	s.addProblems(problemUnknown, fmt.Sprintf(format, args...))
 }
 
 func (s *Status) note(format string, args ...any) {

@@ -101,11 +101,12 @@ func (s Status) verdict(b *plain.Table) {
 	if runs := s.agreed(); runs != "" {
 		fmt.Fprintf(b, "  runs the file's versions: %s\n", runs)
 	}
-	for _, p := range s.Problems {
-		if slices.Contains(s.AtRisk, p) {
-			fmt.Fprintf(b, "  AT RISK: %s\n", p)
-		} else if !slices.Contains(s.Unknown, p) {
-			fmt.Fprintf(b, "  DOWN: %s\n", p)
+	for _, p := range s.problems {
+		switch p.kind {
+		case problemAtRisk:
+			fmt.Fprintf(b, "  AT RISK: %s\n", p.text)
+		case problemDown:
+			fmt.Fprintf(b, "  DOWN: %s\n", p.text)
 		}
 	}
 	for _, n := range s.Notes {
