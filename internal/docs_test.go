@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/config/feature"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -84,7 +85,7 @@ func TestPagesAreUpToDate(t *testing.T) {
 // refusalTable renders feature.Table and feature.ByVersion.
 func refusalTable() string {
 	out := "| Cluster or host | Not supported |\n|---|---|\n"
-	row := func(name string, refuses map[feature.Feature]string) {
+	row := func(name string, refuses map[feature.Feature]model.Problem) {
 		var names []string
 		for f := range refuses {
 			names = append(names, string(f))

@@ -158,6 +158,6 @@ type ExpiredCA struct {
 
 // MissingKeys describes CA keys that no reachable control plane node has. The zero value is none.
 type MissingKeys struct {
-	CA  bool   // the key of the Kubernetes CA is among them
-	Why string // their paths, and what to do
+	CA  bool    // the key of the Kubernetes CA is among them
+	Why Problem // their paths, and what to do
 }

@@ -116,9 +116,9 @@ const (
 
 // ProxySettings is empty unless an adopted kube-proxy pod is known to lack settings of the cluster file.
 type ProxySettings struct {
-	Outdated string // why it has to restart
-	Refusal  string // why the settings cannot work
-	Switches bool   // they include nftables mode, which the stored cluster file does not have yet
+	Outdated string  // why it has to restart
+	Refusal  Problem // why the settings cannot work
+	Switches bool    // they include nftables mode, which the stored cluster file does not have yet
 }
 
 // Host is the state of one machine. Hosts can be compared with ==.
@@ -193,8 +193,8 @@ type KubeletSettings struct {
 	Tried      bool        // another node works with the settings that are due
 	// Failing means that a change of settings is unfinished, and that this kubelet, which quorate has changed before, does not work.
 	Failing bool
-	// Harm is the reason why the kubelet must not get the settings that are due, or "".
-	Harm string
+	// Harm is the reason why the kubelet must not get the settings that are due.
+	Harm Problem
 	// Repairing means that the API is down or etcd is being recovered, so Harm must not block the plan.
 	Repairing bool
 }

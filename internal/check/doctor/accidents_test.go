@@ -47,11 +47,12 @@ func TestDeletedObjects(t *testing.T) {
 		t.Errorf("missing: %v", s.missing)
 	}
 	wantFinding(t, s.deletedConfiguration, "the Secret kube-system/cloud does not exist")
-	wantFinding(t, s.deletedAddons, "") // both have been replaced
+	wantFinding(t, s.deletedDNS, "") // both have been replaced
+	wantFinding(t, s.deletedProxy, "")
 	withoutDNS(s)
-	wantFinding(t, s.deletedAddons, "the Deployment kube-system/coredns")
+	wantFinding(t, s.deletedDNS, "the Deployment kube-system/coredns")
 	s.hosts = examined(s.Have, "w1", "proxy", "gone").hosts
-	wantFinding(t, s.deletedAddons, "the DaemonSet kube-system/kube-proxy")
+	wantFinding(t, s.deletedProxy, "the DaemonSet kube-system/kube-proxy")
 }
 
 // reviewing is an API server that has the ClusterRole cluster-admin but no binding, and allows or denies everything.

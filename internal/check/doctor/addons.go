@@ -119,17 +119,21 @@ func requiredBy(p corev1.PodSpec) (all []reference) {
 	return all
 }
 
-// deletedAddons reports an add-on only if a node misses it, because something else may have replaced it.
-func (s *Seen) deletedAddons(found say) {
-	missed := func(r reference, by func(model.HostID) bool) bool {
-		return slices.Contains(s.missing.workloads, r) && slices.ContainsFunc(s.LoggedIn(), by)
-	}
-	if missed(kubeProxy, func(id model.HostID) bool { return s.hosts[id].Text("proxy") == "gone" }) {
+// missed reports whether an add-on is gone and a node misses it. Otherwise, something else may have replaced it.
+func (s *Seen) missed(r reference, by func(model.HostID) bool) bool {
+	return slices.Contains(s.missing.workloads, r) && slices.ContainsFunc(s.LoggedIn(), by)
+}
+
+func (s *Seen) deletedProxy(found say) {
+	if s.missed(kubeProxy, func(id model.HostID) bool { return s.hosts[id].Text("proxy") == "gone" }) {
 		on, fix := s.recreate(kubeProxy)
 		found(on, "unless the network plugin has replaced kube-proxy, "+fix+"; or, if it has, reboot the nodes to remove the old rules",
 			"the DaemonSet kube-system/kube-proxy does not exist")
 	}
-	if missed(coreDNS, func(id model.HostID) bool { return s.lost(id, func(l podnetwork.Loss) bool { return l.DNS }) }) {
+}
+
+func (s *Seen) deletedDNS(found say) {
+	if s.missed(coreDNS, func(id model.HostID) bool { return s.lost(id, func(l podnetwork.Loss) bool { return l.DNS }) }) {
 		on, fix := s.recreate(coreDNS)
 		found(on, fix, "the Deployment kube-system/coredns does not exist")
 	}

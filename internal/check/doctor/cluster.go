@@ -43,14 +43,16 @@ func (s *Seen) addresses(found say) {
 	}
 }
 
-func (s *Seen) plugins(found say) {
+func (s *Seen) plugins(found record) {
 	fix := "install a network plugin; if one is installed, check why its pod has not written a CNI configuration on this host"
+	report := found.manual
 	if s.Goal.Bridged() {
 		fix = runApply
+		report = found.byApply
 	}
 	for _, id := range s.nodes() {
 		if n := s.API.Nodes[id]; !n.Ready && n.Why == kubeapi.NoPlugin {
-			found(id, fix, "no network plugin is configured, so the node is NotReady and no pods are scheduled on it")
+			report(id, fix, "no network plugin is configured, so the node is NotReady and no pods are scheduled on it")
 		}
 	}
 }
@@ -92,7 +94,8 @@ func failingPods(is func(corev1.Pod) bool) func(*Seen, say) {
 
 func (s *Seen) deadWebhooks(found say) {
 	active := lists.Where(s.webhooks, func(w kubeapi.Webhook) bool { return w.HasRules })
-	for _, w := range slices.CompactFunc(active, func(a, b kubeapi.Webhook) bool { return a.Fix() == b.Fix() }) { // one per configuration
+	sameConfiguration := func(a, b kubeapi.Webhook) bool { return a.Kind == b.Kind && a.Configuration == b.Configuration }
+	for _, w := range slices.CompactFunc(active, sameConfiguration) {
 		found("", w.Fix(), "%s", w.Problem())
 	}
 }

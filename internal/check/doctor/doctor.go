@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,6 +22,15 @@ type Report struct {
 	Skipped []string `json:"skipped"`
 	// Events are recent Warning events. They are not findings, because their cause may be resolved, or affect only one workload.
 	Events []string `json:"events"`
+
+	reported []origin // of all findings, including those that have become symptoms
+	blockers []blocker
+}
+
+// origin is a check, and the host on which it has found something. The host is empty for the whole cluster.
+type origin struct {
+	check string
+	host  model.HostID
 }
 
 // Causes are findings that no earlier finding explains.
@@ -45,6 +55,29 @@ const runApply = "run `quorate apply`"
 // say records a finding of a check. Its fix has each command in backquotes, in order, and alternatives after "; or ".
 type say func(on model.HostID, fix, format string, args ...any)
 
+// record is like say for a whole finding. Judge sets its check, and makes it an error unless it has a level.
+type record func(finding.Finding)
+
+// manual records a finding whose fix is up to the operator.
+func (found record) manual(on model.HostID, fix, format string, args ...any) {
+	found(finding.Finding{Host: string(on), Problem: fmt.Sprintf(format, args...), Fix: fix})
+}
+
+// byApply records a finding whose fix begins with an apply.
+func (found record) byApply(on model.HostID, fix, format string, args ...any) {
+	found(finding.Finding{Host: string(on), Problem: fmt.Sprintf(format, args...), Fix: fix, ByApply: true})
+}
+
+// manual adapts a check whose fixes are up to the operator.
+func manual(find func(*Seen, say)) func(*Seen, record) {
+	return func(s *Seen, found record) { find(s, found.manual) }
+}
+
+// byApply adapts a check whose findings an apply repairs.
+func byApply(find func(*Seen, say)) func(*Seen, record) {
+	return func(s *Seen, found record) { find(s, found.byApply) }
+}
+
 // podCauses are the checks whose findings can make any pod fail.
 const podCauses = "cgroup-driver node-files clock disk certificates runtime settings slow-disk service address"
 
@@ -52,70 +85,71 @@ const podCauses = "cgroup-driver node-files clock disk certificates runtime sett
 // The part of a name after a slash is only for those lists, and is not reported.
 var checks = []struct {
 	name  string
-	find  func(*Seen, say)
+	find  func(*Seen, record)
 	after string
 }{
-	{"moved", (*Seen).moves, ""},
-	{"clock", (*Seen).clocks, ""},
+	{model.MovedCheck, (*Seen).moves, ""},
+	{model.ClockCheck, manual((*Seen).clocks), ""},
 	{"disk", onHosts((*Seen).fullDisks), ""},
-	{"node-files", (*Seen).lostNodeFiles, ""},
+	{model.NodeFilesCheck, (*Seen).lostNodeFiles, ""},
 	{"ca", risks("ca"), "clock"},
-	{"ca", (*Seen).podsWithOldCA, "clock"},
+	{"ca", manual((*Seen).podsWithOldCA), "clock"},
 	{"certificates", risks("certificates"), "node-files clock"},
-	{"runtime", (*Seen).runtimes, "disk"},
+	{"runtime", manual((*Seen).runtimes), "disk"},
 	{"runtime", onHosts((*Seen).withoutCRI), "disk"},
-	{"swap", onHosts((*Seen).swap), ""},
+	{model.SwapCheck, onHosts((*Seen).swap), ""},
 	{"checkpoint", onHosts((*Seen).damagedCheckpoints), "disk"},
 	{"cgroup-driver", onHosts((*Seen).cgroupDriver), "runtime"},
-	{"token", (*Seen).expiredTokens, ""},
+	{"token", byApply((*Seen).expiredTokens), ""},
 	{"kubelet-certificate", risks("kubelet-certificate"), "node-files clock certificates token"},
 	{"files", (*Seen).lostFiles, "node-files token"},
 	{"files", (*Seen).lostManifests, "node-files moved"},
 	{"files", onHosts((*Seen).kubeletFlags), "node-files"},
-	{"version", (*Seen).kubeletVersions, ""},
+	{"version", manual((*Seen).kubeletVersions), ""},
 	{"settings", (*Seen).settings, "node-files disk"},
-	{"slow-disk", (*Seen).slowDisks, "disk"},
-	{"etcd", (*Seen).etcd, "moved disk slow-disk"},
+	{"slow-disk", manual((*Seen).slowDisks), "disk"},
+	{model.EtcdCheck, manual((*Seen).etcd), "moved disk slow-disk"},
 	{"etcd-data", (*Seen).damagedData, ""},
 	{"force-new-cluster", onHosts((*Seen).forcesNewCluster), ""},
-	{"manifest", (*Seen).secondManifests, ""},
-	{"service", (*Seen).services, "swap cgroup-driver node-files files moved manifest etcd-data " +
+	{model.ManifestCheck, manual((*Seen).secondManifests), ""},
+	{"service", byApply((*Seen).services), "swap cgroup-driver node-files files moved manifest etcd-data " +
 		"clock disk certificates runtime token kubelet-certificate slow-disk etcd settings service"},
-	{"drop-in", (*Seen).dropIns, ""},
-	{"registration", (*Seen).unregisteredNodes, "node-files clock certificates runtime token kubelet-certificate service"},
-	{"address", (*Seen).addresses, "moved"},
-	{"addon", (*Seen).deletedAddons, ""},
-	{"pod-config", (*Seen).deletedConfiguration, ""},
-	{"pod/proxy", failingPods(kubeapi.IsKubeProxy), podCauses},
-	{"pod/plugin", failingPods(kubeapi.IsNetworkPlugin), podCauses + " pod/proxy"},
+	{model.DropInCheck, manual((*Seen).dropIns), ""},
+	{"registration", byApply((*Seen).unregisteredNodes), "node-files clock certificates runtime token kubelet-certificate service"},
+	{"address", manual((*Seen).addresses), "moved"},
+	{"addon/proxy", manual((*Seen).deletedProxy), ""},
+	{"addon/dns", manual((*Seen).deletedDNS), ""},
+	{"pod-config", manual((*Seen).deletedConfiguration), ""},
+	{"pod/proxy", manual(failingPods(kubeapi.IsKubeProxy)), podCauses},
+	{"pod/plugin", manual(failingPods(kubeapi.IsNetworkPlugin)), podCauses + " pod/proxy"},
 	{"network-plugin", (*Seen).plugins, "runtime pod/proxy pod/plugin"},
-	{"rbac", (*Seen).deletedAdminRole, ""},
-	{"pod-address", (*Seen).sharedAddresses, ""},
-	{"forward", (*Seen).forwardPolicies, ""},
-	{"dns-loop", (*Seen).dnsLoop, ""},
-	{"webhook", (*Seen).deadWebhooks, ""},
-	{"admission", (*Seen).brokenAdmission, "webhook"},
-	{"conversion", (*Seen).brokenConversions, ""},
-	{"service-cidr", (*Seen).fullServiceCIDRs, ""},
-	{"masquerade", (*Seen).masquerading, "service"},
-	{"host-port", (*Seen).hostPorts, ""},
-	{"hairpin", (*Seen).hairpins, ""},
-	{"kubeconfig", (*Seen).oldKubeconfig, ""},
+	{"rbac", manual((*Seen).deletedAdminRole), ""},
+	{"pod-address", manual((*Seen).sharedAddresses), ""},
+	{"forward", manual((*Seen).forwardPolicies), ""},
+	{"dns-loop", manual((*Seen).dnsLoop), ""},
+	{"webhook", manual((*Seen).deadWebhooks), ""},
+	{"admission", manual((*Seen).brokenAdmission), "webhook"},
+	{"conversion", manual((*Seen).brokenConversions), ""},
+	{"service-cidr", manual((*Seen).fullServiceCIDRs), ""},
+	{"masquerade", manual((*Seen).masquerading), "service"},
+	{"host-port", manual((*Seen).hostPorts), ""},
+	{"hairpin", manual((*Seen).hairpins), ""},
+	{"kubeconfig", manual((*Seen).oldKubeconfig), ""},
 	{"roll", risks("roll"), ""},
 	{"timer", risks("timer"), "node-files clock disk"},
 	{"backup", risks("backup"), "node-files disk timer"},
 	{"history", risks("history"), "node-files disk"},
-	{podnetwork.Check, (*Seen).podNetwork, "node-files clock disk certificates runtime settings service address dns-loop pod-network " +
-		"pod/proxy pod/plugin"},
-	{"pod", failingPods(isOrdinary), podCauses + " pod/proxy pod/plugin network-plugin"},
-	{"kube-proxy", (*Seen).kubeProxies, "node-files clock disk certificates runtime settings service pod pod/proxy"},
-	{"api-service", (*Seen).aggregatedAPIs, ""},
-	{"controller", (*Seen).controllers, ""},
-	{"pod-creation", (*Seen).rejectedPods, ""},
-	{"taints", (*Seen).taints, ""},
-	{"version", (*Seen).replacedBinaries, ""},
-	{"files", (*Seen).alteredFiles, "node-files runtime files version"},
-	{"version", (*Seen).stalePackages, "version"},
+	{podnetwork.Check, manual((*Seen).podNetwork), "node-files clock disk certificates runtime settings service address dns-loop " +
+		"pod-network pod/proxy pod/plugin"},
+	{"pod", manual(failingPods(isOrdinary)), podCauses + " pod/proxy pod/plugin network-plugin"},
+	{"kube-proxy", manual((*Seen).kubeProxies), "node-files clock disk certificates runtime settings service pod pod/proxy"},
+	{"api-service", manual((*Seen).aggregatedAPIs), ""},
+	{"controller", manual((*Seen).controllers), ""},
+	{"pod-creation", manual((*Seen).rejectedPods), ""},
+	{"taints", manual((*Seen).taints), ""},
+	{"version", byApply((*Seen).replacedBinaries), ""},
+	{"files", byApply((*Seen).alteredFiles), "node-files runtime files version"},
+	{"version", manual((*Seen).stalePackages), "version"},
 }
 
 // Judge runs the checks and returns the diagnosis. down and unknown come from the cluster's status.
@@ -127,20 +161,21 @@ func (s *Seen) Judge(down, unknown []string) Report {
 	r.Skipped = append(r.Skipped, s.deletedAdminBinding()...)
 	r.Events = append([]string{}, s.events...)
 	for _, c := range checks {
-		c.find(s, func(on model.HostID, fix, format string, args ...any) {
-			r.add(s, finding.Finding{Level: finding.Error, Check: c.name, Host: string(on), Problem: fmt.Sprintf(format, args...), Fix: fix},
-				strings.Fields(c.after))
+		c.find(s, func(f finding.Finding) {
+			f.Check = c.name
+			f.Level = cmp.Or(f.Level, finding.Error)
+			r.add(s, f, strings.Fields(c.after))
 		})
 	}
 	for i, c := range r.Causes {
 		r.Causes[i].Check, _, _ = strings.Cut(c.Check, "/")
 	}
-	s.setRiskLevels(r.Causes)
-	r.addObstacles(s.Have)
+	r.addObstacles(s.Observation)
 	return r
 }
 
 func (r *Report) add(s *Seen, c finding.Finding, after []string) {
+	r.reported = append(r.reported, origin{c.Check, model.HostID(c.Host)})
 	if i := slices.IndexFunc(r.Causes, func(d finding.Finding) bool { return s.explains(d, c, after) }); i >= 0 {
 		r.Causes[i].Symptoms = append(r.Causes[i].Symptoms, c.Problem)
 		return

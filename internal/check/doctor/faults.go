@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/util/disk"
+	"quorate.dev/quorate/internal/util/finding"
 )
 
 //go:embed faults.sh
@@ -33,14 +34,15 @@ type fault struct {
 	noPods       bool               // the node cannot run new pods
 	inRuntime    bool               // a plan that restarts the container runtime may repair it
 	losesData    bool               // it refuses even a step that may repair it
+	byApply      bool               // its fix begins with an apply
 }
 
 // onHosts returns the check that reports one kind of fault.
-func onHosts(find func(*Seen, model.HostID) []fault) func(*Seen, say) {
-	return func(s *Seen, found say) {
+func onHosts(find func(*Seen, model.HostID) []fault) func(*Seen, record) {
+	return func(s *Seen, found record) {
 		for _, id := range s.LoggedIn() {
 			for _, f := range find(s, id) {
-				found(id, f.fix, "%s", f.problem)
+				found(finding.Finding{Host: string(id), Problem: f.problem, Fix: f.fix, ByApply: f.byApply})
 			}
 		}
 	}
@@ -91,7 +93,7 @@ func (s *Seen) unusableRuntime(id model.HostID) []fault {
 // swap reports swap on a node whose kubelet refuses it. A kubelet that is running keeps running.
 func (s *Seen) swap(id model.HostID) []fault {
 	setting, h := "kubeletConfiguration.failSwapOn: false in the cluster file", s.Have.Hosts[id]
-	refuses := strings.Contains(h.Obstacle.Or("")+h.LeftOut, swapOn)
+	refuses := slices.ContainsFunc(s.Obstacles[id], func(p model.Problem) bool { return p.Check == model.SwapCheck })
 	if h.Origin.Found() {
 		setting, refuses = "failSwapOn: false in the kubelet's configuration file", h.Roles.Node() && failsOnSwap(s.hosts[id])
 	}
@@ -146,5 +148,6 @@ func (s *Seen) cgroupDriver(id model.HostID) []fault {
 	}
 	harmful := !managed && !f.CgroupV1
 	return []fault{{problem: "the kubelet uses the systemd cgroup driver, but " + file + " does not have SystemdCgroup = true, so pods " +
-		"may keep restarting", fix: fix, noPods: harmful, fails: func(p planned) bool { return harmful && p.anyPod(p.restarts) }}}
+		"may keep restarting", fix: fix, byApply: managed, noPods: harmful,
+		fails: func(p planned) bool { return harmful && p.anyPod(p.restarts) }}}
 }

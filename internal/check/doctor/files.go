@@ -13,11 +13,12 @@ import (
 )
 
 // lostFiles reports lost certificates, keys and kubeconfigs: those that the observation covers, and any that a process has in its flags.
-func (s *Seen) lostFiles(found say) {
-	named := map[model.HostID]string{}
+func (s *Seen) lostFiles(found record) {
+	named := map[model.HostID][]string{}
 	for _, f := range s.LostFiles() {
-		named[model.HostID(f.Host)] += f.Problem
-		found(model.HostID(f.Host), f.Fix, "%s", f.Problem)
+		id := model.HostID(f.Host)
+		named[id] = append(named[id], f.Paths...)
+		found(f.Finding)
 	}
 	for _, id := range s.LoggedIn() {
 		for _, v := range compared {
@@ -27,13 +28,15 @@ func (s *Seen) lostFiles(found say) {
 			}
 			for _, file := range s.lostBy(id, v) {
 				fix := observe.RestoreFile(s.Goal.Host(id), s.Facts[id], file)
+				report := found.manual
 				if slices.ContainsFunc(want.Files, func(f service.File) bool { return f.Path == file }) ||
 					slices.ContainsFunc(want.Copies, func(c service.Copy) bool { return c.To == file }) {
 					fix = runApply
+					report = found.byApply
 				}
-				if !strings.Contains(named[id], file+" ") {
-					named[id] += file + " "
-					found(id, fix, "%s is missing or empty, and %s needs it", file, v)
+				if !slices.Contains(named[id], file) {
+					named[id] = append(named[id], file)
+					report(id, fix, "%s is missing or empty, and %s needs it", file, v)
 				}
 			}
 		}
@@ -66,7 +69,7 @@ func (s *Seen) lostBy(id model.HostID, v model.Component) []string {
 }
 
 // lostManifests reports the missing and damaged manifests of a host that has others.
-func (s *Seen) lostManifests(found say) {
+func (s *Seen) lostManifests(found record) {
 	for _, id := range s.LoggedIn() {
 		f := s.Facts[id]
 		hasManifest := func(v model.Component) bool { return f.Services[v].Manifest != "" }
@@ -74,17 +77,20 @@ func (s *Seen) lostManifests(found say) {
 			continue
 		}
 		fix := runApply
+		report := found.byApply
 		if s.Goal.Layout.Origins.Adopted() && len(s.Have.Serving()) == 0 { // kubeadm's configuration is in the cluster
 			fix = "restore it from a backup, or with kubeadm init phase and the cluster's kubeadm configuration"
+			report = found.manual
 		}
 		for _, v := range compared {
 			switch want, is := s.Goal.Host(id).Services[v], f.Services[v]; {
 			case want == nil || want.Made == nil:
 			case is.Manifest == "":
-				found(id, fix, "%s is missing or empty", want.Path())
+				report(id, fix, "%s is missing or empty", want.Path())
 			case !service.WholeManifest(is.Manifest) && !is.Up:
 				aside := path.Join(path.Dir(want.Path()), "..", path.Base(want.Path())+".damaged")
-				found(id, "run `mv "+want.Path()+" "+aside+"`, and then "+fix+"; or correct the file, which keeps any manual changes",
+				found.manual(id, "run `mv "+want.Path()+" "+aside+"`, and then "+fix+"; or correct the file, which keeps "+
+					"any manual changes",
 					"%s is not a complete pod manifest", want.Path())
 			}
 		}

@@ -11,11 +11,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
-const (
-	slowSyncs = 3
-
-	wrongClock = "its clock differs from this machine's by"
-)
+const slowSyncs = 3
 
 func (s *Seen) clocks(found say) {
 	const fix = "correct the clock that is wrong and enable time synchronization there with `timedatectl set-ntp true`"
@@ -29,7 +25,7 @@ func (s *Seen) clocks(found say) {
 			found("", fix, "this machine's clock differs from the hosts' clocks by %s", by.Abs().Round(time.Second))
 			return
 		}
-		found(id, fix, "%s %s", wrongClock, by.Round(time.Second))
+		found(id, fix, "its clock differs from this machine's by %s", by.Round(time.Second))
 	}
 }
 
@@ -113,15 +109,17 @@ func (s *Seen) ending(id model.HostID, v model.Component) (words, fix string) {
 	return words, ""
 }
 
-func (s *Seen) settings(found say) {
+func (s *Seen) settings(found record) {
 	for _, id := range s.LoggedIn() {
 		for _, v := range s.down(id) {
 			if words, fix := s.ending(id, v); fix != "" {
+				report := found.manual
 				if h := s.Have.Hosts[id]; !s.Goal.Host(id).Services[v].IsAdopted() &&
 					model.Differs(h.Components[v].Disk, s.Goal.Want.Hosts[id].Components[v].Disk) {
 					fix = runApply + ", because its configuration differs from the cluster file; or " + fix
+					report = found.byApply
 				}
-				found(id, fix, "%s exits with: %s", v, words)
+				report(id, fix, "%s exits with: %s", v, words)
 			}
 		}
 	}

@@ -106,7 +106,7 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 	if api == nil {
 		why := "no API server could be queried"
 		if keys := ob.Have.MissingKeys; keys.CA {
-			why += ", and " + keys.Why
+			why += ", and " + keys.Why.Error()
 		}
 		s.unknown = append(s.unknown, "nodes, pods and webhooks could not be checked: "+why)
 	}

@@ -63,28 +63,28 @@ func (s *Seen) couldBeHost(address string) bool {
 }
 
 // moves reports the hosts whose addresses have changed, with the edit that the file needs.
-func (s *Seen) moves(found say) {
+func (s *Seen) moves(found record) {
 	for _, id := range s.Goal.IDs() {
 		f, address := s.Facts[id], s.Goal.Hosts[id].Node.Address
 		switch other, move := observe.OtherHost(s.Goal, id, f), s.Have.Hosts[id].Move; {
 		case s.located[id] != "" && s.located[id] != address:
-			found(id, s.edit(id, s.located[id]), "it does not respond at its address in the file, but runs at %s", s.located[id])
+			found.manual(id, s.edit(id, s.located[id]), "it does not respond at its address in the file, but runs at %s", s.located[id])
 		case f.Err != nil || address == "":
 		case other != "":
-			found(other, s.edit(other, address), "it has the address %s, which the file gives to %s", address, id)
+			found.manual(other, s.edit(other, address), "it has the address %s, which the file gives to %s", address, id)
 		case !f.Has(address):
 			has := lists.Where(inspect.SameFamily(f.Addresses, address), s.couldBeHost)
 			fix := "configure that address on the host"
 			if len(has) > 0 {
 				fix = s.edit(id, strings.Join(has, " or "))
 			}
-			found(id, fix, "it does not have the address %s", address)
+			found.manual(id, fix, "it does not have the address %s", address)
 		case !move.Active():
 		case move.Begun || move.Gone:
-			found(id, runApply+"; afterwards `quorate doctor refs --gone "+model.Join(move.From.List(), ",")+
+			found.byApply(id, runApply+"; afterwards `quorate doctor refs --gone "+model.Join(move.From.List(), ",")+
 				"` lists what still has the previous address", "its move from %s to %s is not finished", move.From, address)
 		case !move.From.Has(s.API.Nodes[id].Address): // otherwise the check of node addresses reports it
-			found(id, applyAddress(address), "it is configured for the address %s, but the cluster file says %s", move.From, address)
+			found.manual(id, applyAddress(address), "it is configured for the address %s, but the cluster file says %s", move.From, address)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -36,7 +37,7 @@ func TestOtherAddressIsNoUnfinishedMove(t *testing.T) {
 				got = append(got, fix+": "+fmt.Sprintf(format, args...))
 			}
 		}
-		s.moves(found)
+		s.moves(func(f finding.Finding) { found(model.HostID(f.Host), f.Fix, "%s", f.Problem) })
 		s.addresses(found)
 		if len(got) != 1 {
 			t.Fatalf("%+v: got %q, want one finding", tc.move, got)

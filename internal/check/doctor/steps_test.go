@@ -2,8 +2,6 @@ package doctor
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -19,7 +17,6 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
-	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -154,24 +151,6 @@ func TestDrainOfPodsThatWouldNotBeReplaced(t *testing.T) {
 		if (p.Risk() == plan.Outage) != (c.says != "") || !strings.Contains(p.Text(), c.says) || len(p.Notes) > 0 {
 			t.Errorf("%+v:\n%s", c, p.Text())
 		}
-	}
-}
-
-func TestBlockersAreFindings(t *testing.T) {
-	have := steptest.Made("cp1", "w1")
-	have.Edit("w1", func(h *model.Host) { h.LeftOut = "known; fix it; also: a port is taken; free it" })
-	r := Report{Causes: Causes{{Host: "w1", Problem: "known"}, {Host: "w1", Problem: "stopped", Fix: runApply}}}
-	r.addObstacles(have)
-	r.AddPlan(plan.Plan{Have: have, Blocked: []plan.Refused{
-		{Step: plan.About{Host: "cp1"}, Err: plan.OperatorError{Err: errors.New("a downgrade; undo it")}},
-		{Step: plan.About{Host: "w1"}, Err: plan.CauseError{Host: "w1", What: have.Hosts["w1"].LeftOut}},
-		{Step: plan.About{Host: "w1"}, Err: errors.New("not yet")}}})
-	var got []string
-	for _, f := range r.Causes {
-		got = append(got, f.Problem)
-	}
-	if fmt.Sprint(got) != "[known a port is taken a downgrade stopped]" {
-		t.Error(finding.Text(r.Causes))
 	}
 }
 

@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"slices"
-	"strings"
 
 	"quorate.dev/quorate/internal/check/podnetwork"
 	"quorate.dev/quorate/internal/model"
@@ -15,9 +14,9 @@ func (s *Seen) explains(cause, c finding.Finding, after []string) bool {
 		return s.lost(model.HostID(c.Host), func(l podnetwork.Loss) bool { return l.Problem == c.Problem && is(l) })
 	}
 	switch cause.Check {
-	case "addon":
+	case "addon/proxy", "addon/dns":
 		return reports(func(l podnetwork.Loss) bool { return !l.Inbound }) ||
-			c.Check == "kube-proxy" && strings.Contains(cause.Problem, kubeProxy.name)
+			(c.Check == "kube-proxy" && cause.Check == "addon/proxy")
 	case "forward":
 		return reports(func(l podnetwork.Loss) bool { return cause.Host == c.Host || cause.Host == string(l.To) })
 	case "checkpoint": // the kubelet is down

@@ -16,7 +16,9 @@ const marker = `"$AT_CONFIG/pods-unverified"`
 
 // Nodes returns the hosts in the cluster file that are Kubernetes nodes.
 func Nodes(ob *observe.Observation) []model.HostID {
-	return lists.Where(ob.Goal.IDs(), func(id model.HostID) bool { return ob.Goal.Want.Hosts[id].Roles.Node() && ob.Goal.LeftOut[id] == "" })
+	return lists.Where(ob.Goal.IDs(), func(id model.HostID) bool {
+		return ob.Goal.Want.Hosts[id].Roles.Node() && !ob.Goal.LeftOut[id].Exists()
+	})
 }
 
 // Pending returns the nodes among ids that were still unverified when they were observed.

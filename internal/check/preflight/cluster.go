@@ -2,7 +2,6 @@ package preflight
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strconv"
 
@@ -47,7 +46,7 @@ func (of Cluster) Before(ctx context.Context, p *plan.Plan, ignored []string, me
 				continue
 			}
 			p.Blocked = append(p.Blocked, plan.Refused{Step: plan.About{Kind: "check", Host: model.HostID(f.Host), Title: "check the host"},
-				Err: errors.New(f.Problem + "; " + f.Fix + ", or pass --ignore-host-checks " + f.Check)})
+				Err: model.Problemf("%s", f.Problem).WithFix("%s, or pass --ignore-host-checks %s", f.Fix, f.Check)})
 		}
 		return r, warnings
 	}

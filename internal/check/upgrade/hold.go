@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"errors"
 	"slices"
 
 	"quorate.dev/quorate/internal/config/release"
@@ -41,8 +40,22 @@ func (r Report) Hold(p *plan.Plan, o Overrides) {
 func (r Report) Blockers(have model.Cluster, o Overrides) []plan.Refused {
 	return lists.Map(lists.Where(r.Findings, o.blocks), func(f finding.Finding) plan.Refused {
 		return plan.Refused{Step: plan.About{Kind: "check-upgrade", Host: have.Critical()[0], Title: "begin the upgrade"},
-			Err: errors.New(f.Summary() + " (or pass --ignore-upgrade-checks " + f.Check + ")")}
+			Err: blocker(f)}
 	})
+}
+
+// blocker returns an error finding as a problem, with the flag that overrides it.
+func blocker(f finding.Finding) model.Problem {
+	override := " (or pass --ignore-upgrade-checks " + f.Check + ")"
+	if f.Fix == "" {
+		return model.Problem{What: f.Located() + override}
+	}
+
+	p := model.Problem{What: f.Located(), Fix: f.Fix + override}
+	if f.Check == "overrides" {
+		p.Check = model.DropInCheck
+	}
+	return p
 }
 
 // UpTo leaves out the findings that affect only minor versions after the given one.

@@ -17,17 +17,21 @@ type Feature string
 type Kind struct {
 	Name     string // as in the manual
 	includes func(model.Origins) bool
-	Refuses  map[Feature]string // the messages, as format strings
+	Refuses  map[Feature]model.Problem // What is a format string
 }
 
 // Refusal returns why a cluster does not support the feature, or "" if it does. The feature's comment names the arguments, if any.
-func (f Feature) Refusal(of model.Origins, args ...any) string {
+func (f Feature) Refusal(of model.Origins, args ...any) string { return f.Problem(of, args...).Error() }
+
+// Problem is like Refusal, but keeps the fix separate.
+func (f Feature) Problem(of model.Origins, args ...any) model.Problem {
 	for _, kind := range Table {
 		if message, refused := kind.Refuses[f]; refused && kind.includes(of) {
-			return fmt.Sprintf(message, args...)
+			message.What = fmt.Sprintf(message.What, args...)
+			return message
 		}
 	}
-	return ""
+	return model.Problem{}
 }
 
 // HostRefusal is like Refusal for an operation on one host, whose origin may differ from its cluster's.

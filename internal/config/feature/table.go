@@ -57,71 +57,76 @@ const (
 
 // Table lists what each kind of cluster refuses. After a change, run go test ./internal -run TestPages -update.
 var Table = []Kind{
-	{"systemd flavour, including hand-written units", systemd, map[Feature]string{
-		JoinControlPlane: "control plane nodes cannot join a cluster of flavour systemd manually; add the host to the file and apply",
-		Patches:          "only kubeadm's manifests are patched",
-		Volumes:          "a systemd unit already has access to the host's files",
+	{"systemd flavour, including hand-written units", systemd, map[Feature]model.Problem{
+		JoinControlPlane: {What: "control plane nodes cannot join a cluster of flavour systemd manually",
+			Fix: "add the host to the file and apply"},
+		Patches: {What: "only kubeadm's manifests are patched"},
+		Volumes: {What: "a systemd unit already has access to the host's files"},
 	}},
-	{"kubeadm flavour, created or adopted", model.Origins.Kubeadm, map[Feature]string{
-		Hardening:      "%s is not supported yet with flavour kubeadm",
-		ProxySettings:  "kubeadm does not pass flags, environment variables or volumes to kube-proxy",
-		EtcdVolumes:    "kubeadm does not support extra volumes for etcd",
-		KubeletVolumes: "the kubelet already has access to the host's files",
+	{"kubeadm flavour, created or adopted", model.Origins.Kubeadm, map[Feature]model.Problem{
+		Hardening:      {What: "%s is not supported yet with flavour kubeadm"},
+		ProxySettings:  {What: "kubeadm does not pass flags, environment variables or volumes to kube-proxy"},
+		EtcdVolumes:    {What: "kubeadm does not support extra volumes for etcd"},
+		KubeletVolumes: {What: "the kubelet already has access to the host's files"},
 	}},
-	{"Created by quorate", created, map[Feature]string{
-		LocalBalancer: noLocalBalancer,
-		NoEncryption:  "only an adopted cluster can run without encryption",
+	{"Created by quorate", created, map[Feature]model.Problem{
+		LocalBalancer: {What: noLocalBalancer},
+		NoEncryption:  {What: "only an adopted cluster can run without encryption"},
 	}},
-	{"Created with the systemd flavour", createdSystemd, map[Feature]string{
-		OIDCCAFile: "the systemd flavour configures OIDC in an AuthenticationConfiguration, which cannot refer to a CA file",
-		OIDCAlgorithms: "the systemd flavour configures OIDC in an AuthenticationConfiguration, with which kube-apiserver accepts all " +
-			"asymmetric signing algorithms",
+	{"Created with the systemd flavour", createdSystemd, map[Feature]model.Problem{
+		OIDCCAFile: {What: "the systemd flavour configures OIDC in an AuthenticationConfiguration, which cannot refer to a CA file"},
+		OIDCAlgorithms: {What: "the systemd flavour configures OIDC in an AuthenticationConfiguration, with which " +
+			"kube-apiserver accepts all asymmetric signing algorithms"},
 	}},
-	{"Any adopted cluster", model.Origins.Adopted, map[Feature]string{
-		SwapMembers:    "the members of an adopted cluster cannot take each other's addresses",
-		BridgeNetwork:  "the pod network of an adopted cluster cannot be changed",
-		NetworkPlugin:  "%s can only be installed on IPv4 clusters that quorate created",
-		Emulation:      "quorate does not support version emulation for adopted clusters",
-		ImagePulls:     "the nodes of an adopted cluster keep their image pull settings, and new nodes copy them",
-		EtcdOnlyMember: "an adopted cluster cannot have an etcd-only member yet",
+	{"Any adopted cluster", model.Origins.Adopted, map[Feature]model.Problem{
+		SwapMembers:    {What: "the members of an adopted cluster cannot take each other's addresses"},
+		BridgeNetwork:  {What: "the pod network of an adopted cluster cannot be changed"},
+		NetworkPlugin:  {What: "%s can only be installed on IPv4 clusters that quorate created"},
+		Emulation:      {What: "quorate does not support version emulation for adopted clusters"},
+		ImagePulls:     {What: "the nodes of an adopted cluster keep their image pull settings, and new nodes copy them"},
+		EtcdOnlyMember: {What: "an adopted cluster cannot have an etcd-only member yet"},
 	}},
-	{"Adopted from kubeadm", model.Origins.AdoptedKubeadm, map[Feature]string{
-		EnvsAndVolumes: "environment and volumes of an adopted component cannot be changed here",
+	{"Adopted from kubeadm", model.Origins.AdoptedKubeadm, map[Feature]model.Problem{
+		EnvsAndVolumes: {What: "environment and volumes of an adopted component cannot be changed here"},
 	}},
-	{"Adopted from kubeadm, with etcd as a systemd unit", etcdBesidePods, map[Feature]string{
-		EtcdSettings: noEtcdSettings,
+	{"Adopted from kubeadm, with etcd as a systemd unit", etcdBesidePods, map[Feature]model.Problem{
+		EtcdSettings: {What: noEtcdSettings},
 	}},
-	{"Adopted, with hand-written units", adoptedUnits, map[Feature]string{
-		Reset: "reset is not supported for clusters with hand-written units; run systemctl disable --now for the units on each host, or " +
-			"remove hosts from the file",
-		RecoverInPlace: "in a cluster of hand-written units, quorate cannot recover or restore etcd on its existing hosts; " +
-			RecoverManually + ", or run quorate etcd restore with only new or reinstalled etcd hosts in the file",
-		ManagedBalancer: "a cluster with hand-written units cannot use the kind %s yet",
-		LocalBalancer:   noLocalBalancer,
-		Components:      "flags of hand-written units cannot be changed here yet",
+	{"Adopted, with hand-written units", adoptedUnits, map[Feature]model.Problem{
+		Reset: {What: "reset is not supported for clusters with hand-written units",
+			Fix: "run systemctl disable --now for the units on each host, or remove hosts from the file"},
+		RecoverInPlace: {What: "in a cluster of hand-written units, quorate cannot recover or restore etcd on its existing hosts",
+			Fix: RecoverManually + ", or run quorate etcd restore with only new or reinstalled etcd hosts in the file"},
+		ManagedBalancer: {What: "a cluster with hand-written units cannot use the kind %s yet"},
+		LocalBalancer:   {What: noLocalBalancer},
+		Components:      {What: "flags of hand-written units cannot be changed here yet"},
 	}},
-	{"Adopted, with an unmanaged etcd", model.Origins.EtcdUnmanaged, map[Feature]string{
-		Recover: "quorate cannot recover or restore an unmanaged etcd; " + RecoverManually + ". If hosts are lost, rebuild them first: " +
-			"the archive from `etcd snapshot save --with-keys` has the keys, and one control plane node's configuration files",
-		AddMember: "%s would become a member of an unmanaged etcd cluster; add it the same way as the other members, and to " +
-			"etcd.external.endpoints in the kubeadm configuration, then run adopt again",
-		StartMember: "its etcd does not respond and is not managed by quorate: start it on that host, then apply again",
-		RemoveMember: "its etcd is not managed by quorate, so quorate does not change the membership; if the host is leaving, take it " +
-			"out of --etcd-servers on the API servers and etcd.external.endpoints in the kubeadm configuration, then run etcdctl member " +
-			"remove; if it is staying, run quorate adopt again to add it to the file",
-		MoveMember:      "quorate does not manage its etcd member, and so cannot move it",
-		EtcdSettings:    noEtcdSettings,
-		ScheduledBackup: "etcd is not managed by quorate, so the maintenance timer takes no snapshots of it",
+	{"Adopted, with an unmanaged etcd", model.Origins.EtcdUnmanaged, map[Feature]model.Problem{
+		Recover: {What: "quorate cannot recover or restore an unmanaged etcd",
+			Fix: RecoverManually + ". If hosts are lost, rebuild them first: " +
+				"the archive from `etcd snapshot save --with-keys` has the keys, and one control plane node's configuration files"},
+		AddMember: {What: "%s would become a member of an unmanaged etcd cluster",
+			Fix: "add it the same way as the other members, and to etcd.external.endpoints in the kubeadm configuration, then run " +
+				"adopt again"},
+		StartMember: {What: "its etcd does not respond and is not managed by quorate: start it on that host, then apply again"},
+		RemoveMember: {What: "its etcd is not managed by quorate, so quorate does not change the membership",
+			Fix: "if the host is leaving, take it out of --etcd-servers on the API servers and etcd.external.endpoints in the " +
+				"kubeadm configuration, then run etcdctl member remove; if it is staying, run quorate adopt again to add it to the file"},
+		MoveMember:      {What: "quorate does not manage its etcd member, and so cannot move it"},
+		EtcdSettings:    {What: noEtcdSettings},
+		ScheduledBackup: {What: "etcd is not managed by quorate, so the maintenance timer takes no snapshots of it"},
 	}},
-	{"An adopted host", model.Origins.Adopted, map[Feature]string{
-		ChangeRole: "it was set up outside quorate, so its role cannot change while it is in the file: remove it and apply, then join it " +
-			"in its new role with kubeadm, and add it to the file again",
-		SwitchToExternal: "it was set up outside quorate and its kubelet uses a quorate load balancer: switching it to an external load " +
-			"balancer is not supported; restore loadBalancer.kind",
+	{"An adopted host", model.Origins.Adopted, map[Feature]model.Problem{
+		ChangeRole: {What: "it was set up outside quorate, so its role cannot change while it is in the file: remove it and " +
+			"apply, then join it in its new role with kubeadm, and add it to the file again"},
+		SwitchToExternal: {What: "it was set up outside quorate and its kubelet uses a quorate load balancer: switching it to " +
+			"an external load balancer is not supported",
+			Fix: "restore loadBalancer.kind"},
 	}},
-	{"A host that runs only an unmanaged etcd", model.Origins.EtcdUnmanaged, map[Feature]string{
-		ResetHost:      "%s only runs the cluster's etcd, which quorate does not manage; remove it with whatever manages it",
-		SnapshotOnHost: "etcd on %s is unmanaged, and quorate does not log in to that host",
+	{"A host that runs only an unmanaged etcd", model.Origins.EtcdUnmanaged, map[Feature]model.Problem{
+		ResetHost: {What: "%s only runs the cluster's etcd, which quorate does not manage",
+			Fix: "remove it with whatever manages it"},
+		SnapshotOnHost: {What: "etcd on %s is unmanaged, and quorate does not log in to that host"},
 	}},
 }
 

@@ -131,8 +131,8 @@ func (c *contents) compare(stored []byte, file *spec.Cluster) error {
 	if err := v.CompareKept(file, text, departed); err != nil {
 		return err
 	}
-	if v.Conflict != "" {
-		return errors.New(v.Conflict)
+	if v.Conflict.Exists() {
+		return v.Conflict
 	}
 	for _, d := range v.Departed {
 		c.departed = lists.Add(c.departed, model.HostID(d.Name))

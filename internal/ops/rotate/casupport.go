@@ -61,7 +61,7 @@ func cannotBegin(ob *observe.Observation, key model.Key) error {
 	if err := cannotRewrite(ob, key); err != nil {
 		return err
 	}
-	if why := cmp.Or(ob.Have.MissingKeys.Why, incompleteKeys(ob)); why != "" {
+	if why := cmp.Or(ob.Have.MissingKeys.Why.Error(), incompleteKeys(ob)); why != "" {
 		return errors.New(why)
 	}
 	if _, err := ob.Shared.AdvanceCA(key, ob.Have.Generations[key]+1, 0, time.Now()); err != nil {

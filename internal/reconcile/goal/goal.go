@@ -63,7 +63,7 @@ type Goal struct {
 	Backup    *Backup   // the backup to restore from, or nil
 	// LeftOut are the hosts in the file that are skipped because another host has their pod CIDR, each with the reason. The rest of the
 	// plan proceeds.
-	LeftOut map[model.HostID]string
+	LeftOut map[model.HostID]model.Problem
 	// Upgraded means that adopted components should have the file's Kubernetes version. EtcdChanges means that an etcd pod has a
 	// different version than the file specifies.
 	Upgraded, EtcdChanges bool

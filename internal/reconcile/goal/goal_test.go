@@ -203,7 +203,7 @@ func TestAllot(t *testing.T) {
 		}
 	}
 	g := build(t, clusterFile, map[model.HostID]HostTraits{"cp1": {PodCIDR: "10.244.5.0/24"}, "w1": {PodCIDR: "10.244.5.0/24"}})
-	if why := g.LeftOut["w1"]; len(g.LeftOut) != 1 || !strings.Contains(why, "10.244.5.0/24 is also assigned to cp1") {
+	if why := g.LeftOut["w1"].What; len(g.LeftOut) != 1 || !strings.Contains(why, "10.244.5.0/24 is also assigned to cp1") {
 		t.Errorf("two hosts with one share: %q", g.LeftOut)
 	}
 }

@@ -46,7 +46,7 @@ func leaving(file *spec.Cluster, nodes []topology.Node, seen map[model.HostID]Ho
 // nodesOf returns the nodes in the file, each with its existing pod CIDR or the first free one. A node's network is therefore known
 // before its Node object and its first pod exist.
 func nodesOf(file *spec.Cluster, seen map[model.HostID]HostTraits) (nodes []topology.Node,
-	disputed map[model.HostID]string, err error) {
+	disputed map[model.HostID]model.Problem, err error) {
 	held, disputed := heldPodCIDRs(file, seen)
 	taken := map[string]bool{}
 	for _, cidr := range held {
@@ -85,8 +85,9 @@ func nodesOf(file *spec.Cluster, seen map[model.HostID]HostTraits) (nodes []topo
 // heldPodCIDRs returns the pod CIDRs that hosts hold. The Node object takes precedence over the host, and ranges that are not valid in this
 // pod network are ignored. If several hosts claim a range, it goes to the one that is in the file, then to the one whose Node has it, then
 // to the oldest Node. The other claimants in the file are disputed.
-func heldPodCIDRs(file *spec.Cluster, seen map[model.HostID]HostTraits) (held, disputed map[model.HostID]string) {
-	held, disputed = map[model.HostID]string{}, map[model.HostID]string{}
+func heldPodCIDRs(file *spec.Cluster, seen map[model.HostID]HostTraits) (map[model.HostID]string, map[model.HostID]model.Problem) {
+	held := map[model.HostID]string{}
+	disputed := map[model.HostID]model.Problem{}
 	hosts := map[string][]model.HostID{}
 	for _, id := range slices.Sorted(maps.Keys(seen)) {
 		cidr := cmp.Or(validPodCIDR(file, seen[id].NodePodCIDR), validPodCIDR(file, seen[id].PodCIDR))
@@ -111,8 +112,8 @@ func heldPodCIDRs(file *spec.Cluster, seen map[model.HostID]HostTraits) (held, d
 		held[ids[0]] = cidr
 		for _, id := range ids[1:] {
 			if at[id] != 0 {
-				disputed[id] = fmt.Sprintf("its pod CIDR %s is also assigned to %s; drain it, remove %s on it, delete its Node object, and apply again",
-					cidr, ids[0], LayoutOf(file).PodNetwork.Conflist)
+				disputed[id] = model.Problemf("its pod CIDR %s is also assigned to %s", cidr, ids[0]).
+					WithFix("drain it, remove %s on it, delete its Node object, and apply again", LayoutOf(file).PodNetwork.Conflist)
 			}
 		}
 	}

@@ -122,11 +122,11 @@ func (o *Observation) Moves() map[model.HostID]model.Move {
 	return all
 }
 
-// immovable returns why a host cannot move to the address in the file, and what to do about it; "" if it can, or need not.
-func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
+// immovable returns why a host cannot move to the address in the file, and what to do about it; nothing if it can, or need not.
+func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) model.Problem {
 	h, m := g.Hosts[id], o.move(g, id, f)
 	address, listed := h.Node.Address, peerAddress(o.Etcd.Members[id])
-	if why := addressTaken(g, o, id, m); why != "" {
+	if why := addressTaken(g, o, id, m); why.Exists() {
 		return why
 	}
 	if !m.Active() {
@@ -135,38 +135,41 @@ func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) s
 	why, check := cmp.Or(g.NoMove(h, m.Gone), notInTurn(g, h, m, f)), o.MoveChecks[id]
 	switch member := o.Etcd.Members[id]; {
 	case !f.Has(address):
-		return "" // hostProblems reports that
+		return model.Problem{} // hostProblems reports that
 	case check.Clone != "":
-		return fmt.Sprintf("the machine at its previous address %s still presents a certificate for %s, so one of the two is a clone; "+
-			"power off the one that should not be %[2]s, and give the other one's address in the file", check.Clone, id)
+		return model.Problemf("the machine at its previous address %s still presents a certificate for %s, so one of the two is a "+
+			"clone", check.Clone, id).
+			WithFix("power off the one that should not be %s, and give the other one's address in the file", id)
 	case f.MemberID != 0 && listed != "" && listed != address && member.ID != f.MemberID:
-		return fmt.Sprintf("its data belongs to the etcd member %x, but %s is the member %s at %s, so this is a different machine; "+
-			"restore %[4]s in the file", f.MemberID, id, member.HexID(), listed)
+		return model.Problemf("its data belongs to the etcd member %x, but %s is the member %s at %s, so this is a different machine",
+			f.MemberID, id, member.HexID(), listed).
+			WithFix("restore %s in the file", listed)
 	case why != "":
 	case f.Data && o.recovering(g) && !f.Moved(address):
 		why = "an address cannot change during a recovery of etcd"
 	case check.Err != nil:
-		return fmt.Sprintf("it cannot move from %s to %s yet, because quorate could not query %v; resolve that, then apply again",
-			m.From, address, check.Err)
+		return model.Problemf("it cannot move from %s to %s yet, because quorate could not query %v", m.From, address, check.Err).
+			WithFix("resolve that, then apply again")
 	case check.OldSource != "": // etcd takes minutes to notice that a connection has lost its source address
-		return fmt.Sprintf("it would still reach the etcd member at %s from its previous address %s, and would lose etcd when that "+
-			"address is removed; make %s the source address of that route, or remove %[2]s from the host and apply, for one host at a time",
-			check.OldSource, m.From, address)
+		return model.Problemf("it would still reach the etcd member at %s from its previous address %s, and would lose etcd when that "+
+			"address is removed", check.OldSource, m.From).
+			WithFix("make %s the source address of that route, or remove %s from the host and apply, for one host at a time",
+				address, m.From)
 	default:
 		return stillNamed(g, o, id, m)
 	}
-	return fmt.Sprintf("its address has changed from %s to %s, but %s; alternatively, restore %[1]s on the host and in the file%[4]s",
-		m.From, address, why, orReplace(o, id, f, "with its new address"))
+	return model.Problemf("its address has changed from %s to %s, but %s", m.From, address, why).
+		WithFix("alternatively, restore %s on the host and in the file%s", m.From, orReplace(o, id, f, "with its new address"))
 }
 
-// misplacedMember returns the obstacle if a managed etcd lists a host's member at another address than the file does, or "".
-func misplacedMember(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
+// misplacedMember returns the obstacle if a managed etcd lists a host's member at another address than the file does.
+func misplacedMember(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) model.Problem {
 	address, listed := g.Hosts[id].Node.Address, peerAddress(o.Etcd.Members[id])
 	if g.Layout.Origins.EtcdUnmanaged() || !f.Data || listed == "" || listed == address {
-		return ""
+		return model.Problem{}
 	}
-	return fmt.Sprintf("its etcd member is listed at %s, which quorate cannot change to %s; change its peer URL with "+
-		"etcdctl member update%s", listed, address, orReplace(o, id, f, "with its new address"))
+	return model.Problemf("its etcd member is listed at %s, which quorate cannot change to %s", listed, address).
+		WithFix("change its peer URL with etcdctl member update%s", orReplace(o, id, f, "with its new address"))
 }
 
 // recovering reports whether a recovery is requested, or in progress on any host.
@@ -182,44 +185,47 @@ func (o *Observation) movesAfterRestore(g *goal.Goal, id model.HostID) bool {
 }
 
 // stillNamed refuses to move a control plane node whose previous address remains in a setting that quorate does not change by itself.
-func stillNamed(g *goal.Goal, o *Observation, id model.HostID, m model.Move) string {
+func stillNamed(g *goal.Goal, o *Observation, id model.HostID, m model.Move) model.Problem {
 	if h := g.Hosts[id]; !h.Node.ControlPlane && !h.Node.Etcd {
-		return ""
+		return model.Problem{}
 	}
 	moves := g.MovesOf(map[model.HostID]model.Move{id: {From: m.From, Begun: true}})
 	for _, old := range m.From.List() {
 		names := func(text string) bool { return clone.Readdressed(text, old, "-") != text }
 		if names(g.File.Spec.ControlPlaneEndpoint) {
-			return fmt.Sprintf("spec.controlPlaneEndpoint still has its previous address %s; change it too", old)
+			return model.Problemf("spec.controlPlaneEndpoint still has its previous address %s", old).WithFix("change it too")
 		}
 		if g.File.FoundAddress(string(id)) == old {
-			return fmt.Sprintf("spec.adopted.addresses.%s still has its previous address %s; change it too", id, old)
+			return model.Problemf("spec.adopted.addresses.%s still has its previous address %s", id, old).WithFix("change it too")
 		}
 		for _, name := range slices.Sorted(maps.Keys(g.File.Spec.Components)) {
 			for flag, values := range g.File.Spec.Components[name].ExtraArgs {
 				if !slices.Contains(clone.TokenFlags, flag) && names(strings.Join(values, " ")) {
-					return fmt.Sprintf("spec.components.%s.extraArgs.%s still has its previous address %s; change it too", name, flag, old)
+					return model.Problemf("spec.components.%s.extraArgs.%s still has its previous address %s", name, flag, old).
+						WithFix("change it too")
 				}
 			}
 		}
 		for _, other := range g.IDs() {
 			if server := o.Facts[other].Server; other != id && names(server) && moves.Config(server) == server {
-				return fmt.Sprintf("the kubelet on %s reaches the API at %s, which is neither the endpoint nor an API server's port; change "+
-					"that server in its kubeconfig, and restart it", other, server)
+				return model.Problemf("the kubelet on %s reaches the API at %s, which is neither the endpoint nor an API server's port",
+					other, server).
+					WithFix("change that server in its kubeconfig, and restart it")
 			}
 		}
 	}
-	return ""
+	return model.Problem{}
 }
 
 // lacksAddress describes a machine that does not have the address that the file specifies.
-func lacksAddress(address string, f inspect.Facts) string {
+func lacksAddress(address string, f inspect.Facts) model.Problem {
 	has := strings.Join(f.Addresses, ", ")
 	if f.Marker == "" && f.KubeletCert == nil {
-		return fmt.Sprintf("it does not have the address %s (it has %s); correct internalAddress in the file", address, has)
+		return model.Problemf("it does not have the address %s (it has %s)", address, has).
+			WithFix("correct internalAddress in the file")
 	}
-	return fmt.Sprintf("it does not have the address %s (it has %s); configure that address on the host, or give its new address in the "+
-		"file", address, has)
+	return model.Problemf("it does not have the address %s (it has %s)", address, has).
+		WithFix("configure that address on the host, or give its new address in the file")
 }
 
 // OtherHost returns the host in the file that the machine at id's address was set up as, if that is not id.

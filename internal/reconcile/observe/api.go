@@ -18,8 +18,8 @@ import (
 
 // APIView is the state of the cluster according to an API server.
 type APIView struct {
-	Conflict string // a change in the file that is impossible for an existing cluster
-	Err      error  // why no API server could be queried
+	Conflict model.Problem // a change in the file that is impossible for an existing cluster
+	Err      error         // why no API server could be queried
 	Nodes    map[model.HostID]kubeapi.NodeStatus
 	Moving   map[model.HostID][]kubeapi.Pod // the pods still to be evicted from nodes being drained
 	Addons   map[string]model.Installed

@@ -25,12 +25,16 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 	c := model.New(g.Want.Name)
 	c.Origins = g.Want.Origins
 	keys := ReadKeys(g, o.Facts, o.Former)
-	if o.Shared, c.Conflict = keys.Shared, keys.conflict; keys.conflict != "" {
+	o.Shared = keys.Shared
+	if keys.conflict.Exists() {
 		o.Shared = nil // issue nothing from either set of keys
 	} else {
 		o.remains = keys.remains
 	}
-	c.Conflict, c.Leader = cmp.Or(c.Conflict, o.Etcd.Conflict, o.API.Conflict), o.Etcd.Leader()
+	o.Conflict = cmp.Or(keys.conflict, o.Etcd.Conflict, o.API.Conflict)
+	o.Obstacles = map[model.HostID][]model.Problem{}
+	c.Conflict = o.Conflict.Error()
+	c.Leader = o.Etcd.Leader()
 	c.NoLearners, c.NoFirstLearner = o.learnerLimits()
 	c.CAsCreated, c.Generations = keys.created(g), keys.generations()
 	for id, f := range o.Facts {
@@ -87,7 +91,15 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 func assembleHost(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts, keys Keyring, now time.Time) {
 	want := g.Host(id)
 	h.Reached = model.Is(true)
-	what, left := obstacle(g, o, id, f), leftOut(g, o, id, f)
+
+	problems := obstacles(g, o, id, f)
+	skipped := leftOut(g, o, id, f)
+	o.Obstacles[id] = problems
+	if len(problems) == 0 {
+		o.Obstacles[id] = existing(skipped)
+	}
+
+	what, left := describeAll(problems), skipped.Error()
 	if h.Roles != 0 && !h.Roles.Has(model.ControlPlane) && !h.Roles.Has(model.EtcdHost) {
 		what, left = "", cmp.Or(what, left) // a problem on a worker must not block the other hosts
 	}

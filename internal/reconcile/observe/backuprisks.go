@@ -104,7 +104,7 @@ func (o *Observation) historyRisks(now time.Time) (risks []Risk) {
 		switch hostNow := now.Add(f.Offset); {
 		case unit.Digest == "": // it is not installed yet
 		case !unit.Valid:
-			risk("run `quorate apply`", "the history recorder is stopped or disabled")
+			risks = append(risks, stoppedRisk("history", id, "the history recorder is stopped or disabled"))
 		case r.At.IsZero() || hostNow.Sub(r.At) > agent.LateHistory:
 			risk("check "+recorderLog, "the history recorder does not report")
 		case r.RecordLag() > agent.LateHistory:

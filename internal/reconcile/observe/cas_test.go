@@ -35,7 +35,7 @@ func TestWorkerAfterCARotation(t *testing.T) {
 	foreign, _ := newKeys(t)
 	now, files := rotated(t, old, at)
 	k := ReadKeys(g, map[model.HostID]inspect.Facts{"cp1": {Files: oldFiles}, "cp2": {Files: files}}, nil)
-	if k.conflict != "" || k.Shared.Digest() != now.Digest() {
+	if k.conflict.Exists() || k.Shared.Digest() != now.Digest() {
 		t.Fatalf("the newer keys are not chosen: %s", k.conflict)
 	}
 	for name, c := range map[string]struct {

@@ -1,7 +1,6 @@
 package observe
 
 import (
-	"fmt"
 	"net"
 	"net/url"
 	"slices"
@@ -37,7 +36,7 @@ func clientsOf(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) {
 
 // behindHTTPProxy returns the clients on a host that are about to switch to the endpoint, and would send its requests to an HTTP proxy.
 // They compare NO_PROXY with the name, whatever that resolves to.
-func behindHTTPProxy(g *goal.Goal, o *Observation, h *goal.Host, f inspect.Facts) (whys []string) {
+func behindHTTPProxy(g *goal.Goal, o *Observation, h *goal.Host, f inspect.Facts) (whys []model.Problem) {
 	endpoint := g.File.Spec.ControlPlaneEndpoint
 	if !g.File.Spec.LoadBalancer.Ours() {
 		return nil
@@ -48,8 +47,8 @@ func behindHTTPProxy(g *goal.Goal, o *Observation, h *goal.Host, f inspect.Facts
 			continue
 		}
 		if f.HTTPProxy[c[0]].Covers(endpoint) {
-			whys = append(whys, fmt.Sprintf("its %s would send requests for the endpoint to an HTTP proxy; add %s to its NO_PROXY, and "+
-				"restart it", c[0], g.File.EndpointHost()))
+			whys = append(whys, model.Problemf("its %s would send requests for the endpoint to an HTTP proxy", c[0]).
+				WithFix("add %s to its NO_PROXY, and restart it", g.File.EndpointHost()))
 		}
 	}
 	return whys

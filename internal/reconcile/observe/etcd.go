@@ -26,7 +26,7 @@ type EtcdView struct {
 	Status   map[model.HostID]etcd.Status
 	Learners map[model.HostID]bool
 	Fresh    bool // no observed host has ever run etcd
-	Conflict string
+	Conflict model.Problem
 }
 
 // Nobody returns the error for when no server of a kind responds. It distinguishes hosts that could not be queried.

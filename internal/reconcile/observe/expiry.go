@@ -31,7 +31,18 @@ type Expiry struct {
 	What     string // the certificate, as the subject of a sentence
 	Fix      string // how to renew it
 	Soon     bool   // it needs attention, or has expired
+
+	renewal renewal
 }
+
+// renewal is what the fix of an expiry does.
+type renewal uint8
+
+const (
+	renewManually renewal = iota
+	renewByApply
+	renewByExtending
+)
 
 // ExpiryKind is what a certificate is for. Its values are part of the JSON output, and must not change.
 type ExpiryKind string
@@ -78,17 +89,20 @@ func (h *hostExpiries) add(e Expiry) {
 func (h *hostExpiries) ca(of pki.CA) []byte { return h.Issuer(of, h.facts) }
 
 func (h *hostExpiries) cas() {
-	add := func(name, at, what, fix string, end time.Time) {
-		h.add(Expiry{Kind: CAExpiry, Name: name, Path: at, NotAfter: end, What: what, Fix: fix, Soon: end.Sub(h.now) < caNotice})
+	add := func(name, at, what, fix string, how renewal, end time.Time) {
+		h.add(Expiry{Kind: CAExpiry, Name: name, Path: at, NotAfter: end, What: what, Fix: fix, Soon: end.Sub(h.now) < caNotice,
+			renewal: how})
 	}
 	for _, ca := range pki.CAs {
 		at := ca.Path(h.Goal.Layout.PKI)
 		if end, err := pki.CAExpiry(h.facts.Files[at]); err == nil {
 			fix := extendCA
+			how := renewByExtending
 			if latest, err := pki.CAExpiry(h.ca(ca)); err == nil && latest.After(end) && h.Have.LacksCAs(h.Have.At(h.id)) {
 				fix = "run `quorate apply`: a control plane node has a newer certificate"
+				how = renewByApply
 			}
-			add(ca.Name(), at, fmt.Sprintf("the %s CA (%s)", ca, at), fix, end)
+			add(ca.Name(), at, fmt.Sprintf("the %s CA (%s)", ca, at), fix, how, end)
 		}
 	}
 	ca, file := h.ca(pki.KubernetesCA), h.Goal.Layout.PKI.CA.Cert
@@ -96,10 +110,12 @@ func (h *hostExpiries) cas() {
 	for _, at := range slices.Sorted(maps.Keys(h.facts.Trusted)) {
 		if end := pki.CopyExpiry(h.facts.Trusted[at], ca); !end.IsZero() && end.Before(current) {
 			fix := "replace its certificate-authority-data with the output of `base64 -w0 " + file + "`, and restart whatever uses it"
+			how := renewManually
 			if h.Have.LacksCAs(h.Have.At(h.id)) {
 				fix = "run `quorate apply`"
+				how = renewByApply
 			}
-			add("ca in "+path.Base(at), at, "the outdated copy of the CA in "+at, fix, end)
+			add("ca in "+path.Base(at), at, "the outdated copy of the CA in "+at, fix, how, end)
 		}
 	}
 }
@@ -130,15 +146,20 @@ func (h *hostExpiries) managed() {
 		if err != nil {
 			continue
 		}
-		e := Expiry{Kind: ManagedExpiry, Name: want.Name, Path: want.Path, What: "the certificate " + want.Name, Fix: "run `quorate apply`"}
+		e := Expiry{Kind: ManagedExpiry, Name: want.Name, Path: want.Path, What: "the certificate " + want.Name}
 		switch is, err := pki.Inspect(text, h.ca(want.Issuer)); {
 		case err != nil:
+			e.Fix = "run `quorate apply`"
+			e.renewal = renewByApply
 		case want.OnlyEnd && !is.IssuedByUs:
 			e.Fix = "have its issuer renew it: it was not signed by one of the cluster's CAs, so quorate cannot"
 		case h.Have.MissingKeys.CA && want.Issuer != pki.EtcdCA:
-			e.Fix = "have your CA renew it, or let quorate apply do so: " + h.Have.MissingKeys.Why
+			e.Fix = "have your CA renew it, or let quorate apply do so: " + h.Have.MissingKeys.Why.Error()
 		case !is.Due(h.now):
 			e.Fix = "run quorate apply on or after " + is.DueAt().Add(day).UTC().Format(time.DateOnly) + ", when it is due for renewal"
+		default:
+			e.Fix = "run `quorate apply`"
+			e.renewal = renewByApply
 		}
 		h.leaf(e, c, h.lifetime())
 	}
@@ -152,6 +173,7 @@ func (h *hostExpiries) kubelet() {
 			Fix: "the kubelet should have rotated it by now: " + approve + "enable rotateCertificates"}
 		if h.now.After(c.NotAfter) {
 			e.Fix = "run `quorate apply`: the kubelet cannot request a new one without it"
+			e.renewal = renewByApply
 		}
 		h.leaf(e, c, 0)
 	}
@@ -170,6 +192,7 @@ func (h *hostExpiries) manual() {
 				at.Kubelet.ClientPEM + " (which exists if rotateCertificates is on), and restart the kubelet"}
 		if h.Goal.Host(h.id).DropsEmbeddedCert(h.facts.KubeletEmbedded, h.now) {
 			e.Fix = "run `quorate apply`, which points that file to " + at.Kubelet.ClientPEM
+			e.renewal = renewByApply
 		}
 		h.leaf(e, c, h.lifetime())
 	}
@@ -179,6 +202,7 @@ func (h *hostExpiries) manual() {
 				"then restart kube-vip, one node at a time"}
 		if h.Have.Hosts[h.id].KubeVIP.Stale {
 			e.Fix = "run `quorate apply`, which restarts kube-vip with its host's current kubeconfig"
+			e.renewal = renewByApply
 		}
 		h.leaf(e, c, h.lifetime())
 	}

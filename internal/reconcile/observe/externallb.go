@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/x509"
 	"encoding/pem"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -61,22 +60,24 @@ func (t Tried) Known() model.Known[bool] {
 
 // endpointProblem returns the obstacle for a new host that gets no response from the endpoint. Refused connections are fine, since the load
 // balancer may have no backends yet.
-func endpointProblem(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f inspect.Facts) string {
+func endpointProblem(g *goal.Goal, o *Observation, h *goal.Host, id model.HostID, f inspect.Facts) model.Problem {
 	t, tried := o.Tried[id]
 	if !tried || !t.Silent || f.Marker != "" || h.Node.LoadBalancer {
-		return ""
+		return model.Problem{}
 	}
 	unresolved := t.Why == Unresolved || h.Node.ControlPlane && len(f.EndpointAt) == 0 // a DNS timeout looks like a silent load balancer
 	if proxies := o.workerProxies(g); len(proxies) > 0 {
-		return fmt.Sprintf("from this host, the endpoint %s %s. It would not get a copy of %s; set loadBalancer.kind: local, which gives "+
-			"each node a route to all API servers", g.File.Spec.ControlPlaneEndpoint, t.Why, proxies[0].Name)
+		return model.Problemf("from this host, the endpoint %s %s. It would not get a copy of %s",
+			g.File.Spec.ControlPlaneEndpoint, t.Why, proxies[0].Name).
+			WithFix("set loadBalancer.kind: local, which gives each node a route to all API servers")
 	}
 	if at := slices.DeleteFunc(o.EndpointAddresses(g.File), inspect.Loopback); unresolved && len(at) == 1 {
-		return fmt.Sprintf("it cannot resolve the endpoint's name, which is %[1]s on other nodes; correct its DNS, or add the line "+
-			`"%[1]s %[2]s" to its /etc/hosts`, at[0], g.File.EndpointHost())
+		return model.Problemf("it cannot resolve the endpoint's name, which is %s on other nodes", at[0]).
+			WithFix("correct its DNS, or add the line \"%s %s\" to its /etc/hosts", at[0], g.File.EndpointHost())
 	}
-	return fmt.Sprintf("from this host, the endpoint %s %s; configure it to accept connections from this host and forward them to %s, or to "+
-		"refuse them while those servers do not respond", g.File.Spec.ControlPlaneEndpoint, t.Why, strings.Join(g.Servers(), ", "))
+	return model.Problemf("from this host, the endpoint %s %s", g.File.Spec.ControlPlaneEndpoint, t.Why).
+		WithFix("configure it to accept connections from this host and forward them to %s, or to refuse them while those "+
+			"servers do not respond", strings.Join(g.Servers(), ", "))
 }
 
 // discountEndpointTests marks failed tests that bypassed quorate's load balancers as unknown while no API server is serving, because they

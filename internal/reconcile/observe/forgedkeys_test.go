@@ -134,7 +134,7 @@ func TestForgedKeys(t *testing.T) {
 		if (k.Shared == nil) != (at.holds == nil) || k.Shared != nil && k.Shared.Digest() != at.holds.Digest() {
 			t.Errorf("%s: the keys are %v", name, k.Shared)
 		}
-		if (k.Candidate(g) != nil) != at.candidate || (k.conflict != "") != at.conflict {
+		if (k.Candidate(g) != nil) != at.candidate || k.conflict.Exists() != at.conflict {
 			t.Errorf("%s: candidate %v, conflict %q", name, k.Candidate(g), k.conflict)
 		}
 		ob := &Observation{Goal: g, Facts: at.facts, Former: at.former}

@@ -16,7 +16,7 @@ import (
 )
 
 // newest returns the latest of the keys that control plane nodes hold, with the cluster's ID, and describes any conflict between them.
-func newest(held map[model.HostID]pki.Shared) (latest *pki.Shared, conflict string) {
+func newest(held map[model.HostID]pki.Shared) (latest *pki.Shared, conflict model.Problem) {
 	ids := slices.Sorted(maps.Keys(held))
 	for _, id := range ids {
 		if s := held[id]; latest == nil {
@@ -29,7 +29,7 @@ func newest(held map[model.HostID]pki.Shared) (latest *pki.Shared, conflict stri
 		}
 	}
 	if !slices.ContainsFunc(ids, func(id model.HostID) bool { return !follows(*latest, held[id]) }) {
-		return latest, ""
+		return latest, model.Problem{}
 	}
 	var of []string
 	strangers := false
@@ -39,11 +39,13 @@ func newest(held map[model.HostID]pki.Shared) (latest *pki.Shared, conflict stri
 		strangers = strangers || s.ClusterID() != latest.ClusterID() || !sameOrEarlier(s.CA.Cert, latest.CA)
 	}
 	if strangers {
-		return latest, "the hosts hold keys of different clusters: " + strings.Join(of, ", ") + "; nothing will be changed until it is clear " +
-			"which cluster is meant: remove the wrong hosts from the file, or reset them"
+		return latest, model.Problemf("the hosts hold keys of different clusters: %s", strings.Join(of, ", ")).
+			WithFix("nothing will be changed until it is clear which cluster is meant: remove the wrong hosts from the file, or " +
+				"reset them")
 	}
-	return latest, "the control plane nodes hold different keys, which no quorate key rotation explains: " + strings.Join(of, ", ") +
-		"; nothing will be changed until they match: copy the correct keys to the other hosts, or reset those hosts"
+	return latest, model.Problemf("the control plane nodes hold different keys, which no quorate key rotation explains: %s",
+		strings.Join(of, ", ")).
+		WithFix("nothing will be changed until they match: copy the correct keys to the other hosts, or reset those hosts")
 }
 
 // sameOrEarlier reports whether a host's certificate file is that of a CA, in its current generation or an earlier one.

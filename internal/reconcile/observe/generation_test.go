@@ -39,7 +39,7 @@ func TestGenerationsAreOneCluster(t *testing.T) {
 		for range 2 {
 			c.a, c.b = c.b, c.a
 			k := ReadKeys(g, map[model.HostID]inspect.Facts{"cp1": {Files: c.a}, "cp2": {Files: c.b}}, nil)
-			if (k.conflict == "") != (c.conflict == "") || !strings.Contains(k.conflict, c.conflict) {
+			if (k.conflict.What == "") != (c.conflict == "") || !strings.Contains(k.conflict.Error(), c.conflict) {
 				t.Errorf("%s: the conflict is %q", name, k.conflict)
 			}
 			if c.conflict == "" && (k.Shared.ClusterID() != c.id || k.generations()[model.EncryptionKey] != c.generation) {
@@ -76,7 +76,7 @@ func TestNodeWithoutAnEncryptionKey(t *testing.T) {
 	}{"none has one": {plain, model.SharedKeys}, "another has the first": {first, model.SharedKeys}, "it was lost": {own, model.PartialKeys}} {
 		facts := map[model.HostID]inspect.Facts{"cp1": {Files: plain}, "cp2": {Files: c.other}}
 		k := ReadKeys(g, facts, nil)
-		if got := k.state(g.Hosts["cp1"].Node, "cp1", facts["cp1"]); got != c.want || k.conflict != "" {
+		if got := k.state(g.Hosts["cp1"].Node, "cp1", facts["cp1"]); got != c.want || k.conflict.Exists() {
 			t.Errorf("%s: %s keys, conflict %q", name, got, k.conflict)
 		}
 	}

@@ -1,7 +1,6 @@
 package observe
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
@@ -44,12 +43,12 @@ func missingKeys(g *goal.Goal, shared *pki.Shared) (missing model.MissingKeys) {
 		fix += ", or set spec.pki.caKeyFile to a copy on this machine"
 	}
 	return model.MissingKeys{CA: shared.CA.Missing != "",
-		Why: fmt.Sprintf("no reachable control plane node has %s; %s", strings.Join(shared.MissingKeys(), " or "), fix)}
+		Why: model.Problemf("no reachable control plane node has %s", strings.Join(shared.MissingKeys(), " or ")).WithFix("%s", fix)}
 }
 
 // MissingKeys returns a note about the CA keys that the cluster lacks, if any.
 func (o *Observation) MissingKeys() []string {
-	if why := o.Have.MissingKeys.Why; why != "" {
+	if why := o.Have.MissingKeys.Why.Error(); why != "" {
 		return []string{"some certificates cannot be issued or renewed: " + why}
 	}
 	return nil

@@ -58,7 +58,7 @@ func TestWithoutTheCAKey(t *testing.T) {
 			t.Errorf("an empty %s would be written", f.Path)
 		}
 	}
-	if missing := missingKeys(g, k.Shared); !missing.CA || !strings.Contains(missing.Why, at.CA.Key) {
+	if missing := missingKeys(g, k.Shared); !missing.CA || !strings.Contains(missing.Why.Error(), at.CA.Key) {
 		t.Errorf("%+v", missing)
 	}
 

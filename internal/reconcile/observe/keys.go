@@ -25,7 +25,7 @@ type Keyring struct {
 	Claimed  map[model.HostID]pki.Shared // complete sets on hosts other than control plane nodes, which are not trusted
 	facts    map[model.HostID]inspect.Facts
 	at       layout.PKI
-	conflict string
+	conflict model.Problem
 	remains  *pki.Shared // see salvage
 	Err      error       // why the first control plane node with an unusable set cannot be used
 }

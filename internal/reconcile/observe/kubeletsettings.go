@@ -59,16 +59,16 @@ func (o *Observation) noteKubeletSettings(c *model.Cluster, g *goal.Goal) {
 	}
 }
 
-// kubeletHarm returns the reason why a running kubelet must not get the settings in the file, or "".
-func (o *Observation) kubeletHarm(g *goal.Goal, id model.HostID) string {
+// kubeletHarm returns the reason why a running kubelet must not get the settings in the file, if any.
+func (o *Observation) kubeletHarm(g *goal.Goal, id model.HostID) model.Problem {
 	current := o.Facts[id].KubeletSettings
 	if len(current.Flags) == 0 {
-		return ""
+		return model.Problem{}
 	}
 	if err := kubeletconfig.For(g.File, string(id), g.KubeletFields).Harm(current.Files, current.Flags); err != nil {
-		return err.Error()
+		return model.ProblemOf(err)
 	}
-	return ""
+	return model.Problem{}
 }
 
 // kubeletSettingsNote says what new settings for running kubelets can cost.

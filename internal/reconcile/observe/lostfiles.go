@@ -16,27 +16,45 @@ import (
 
 const applyRestores = "run `quorate apply`"
 
+// Lost is a finding about lost files.
+type Lost struct {
+	finding.Finding
+	Paths []string
+}
+
 // LostFiles returns the certificates, keys and kubeconfigs that hosts have lost, with one finding for each host and fix.
-func (o *Observation) LostFiles() (found []finding.Finding) {
+func (o *Observation) LostFiles() (found []Lost) {
 	keys := ReadKeys(o.Goal, o.Facts, o.Former)
 	for _, id := range o.LoggedIn() {
 		want, f := o.Goal.Host(id), o.Facts[id]
-		var byFix lists.Groups[string, string]
+		var byFix lists.Groups[string, Lost]
 		for _, lost := range keys.lost(want, f) {
-			byFix.Add(lost.Fix, lost.Problem)
+			byFix.Add(lost.Fix, lost)
 		}
-		fix := applyRestores
-		if o.Have.MissingKeys.CA {
-			fix = "have your CA issue what is lost, or let quorate apply do so: " + o.Have.MissingKeys.Why
+		for _, lost := range lostCerts(want, f) {
+			if o.Have.MissingKeys.CA {
+				lost.Fix = "have your CA issue what is lost, or let quorate apply do so: " + o.Have.MissingKeys.Why.Error()
+				lost.ByApply = false
+			}
+			byFix.Add(lost.Fix, lost)
 		}
-		for _, problem := range lostCerts(want, f) {
-			byFix.Add(fix, problem)
-		}
-		for fix, problems := range byFix.All() {
-			found = append(found, finding.Finding{Host: string(id), Problem: strings.Join(problems, "; "), Fix: fix})
+
+		for _, group := range byFix.All() {
+			all := group[0]
+			all.Host = string(id)
+			for _, lost := range group[1:] {
+				all.Problem += "; " + lost.Problem
+				all.Paths = append(all.Paths, lost.Paths...)
+			}
+			found = append(found, all)
 		}
 	}
 	return found
+}
+
+// restorable describes lost files that an apply restores.
+func restorable(problem string, paths ...string) Lost {
+	return Lost{Finding: finding.Finding{Problem: problem, Fix: applyRestores, ByApply: true}, Paths: paths}
 }
 
 // hadCerts reports whether a host has the main component of its role, which is installed only after its keys and certificates.
@@ -51,7 +69,7 @@ func hadCerts(want *goal.Host, f inspect.Facts) bool {
 }
 
 // lost returns the shared files that a host has lost.
-func (k Keyring) lost(want *goal.Host, f inspect.Facts) (found []finding.Finding) {
+func (k Keyring) lost(want *goal.Host, f inspect.Facts) (found []Lost) {
 	_, holds := k.held[model.HostID(want.Node.Name)]
 	// The hosts of hand-written units need not all have the same files.
 	if !hadCerts(want, f) || want.Origin == model.FoundUnits && !holds && (k.Shared != nil || !want.Node.ControlPlane) {
@@ -66,11 +84,12 @@ func (k Keyring) lost(want *goal.Host, f inspect.Facts) (found []finding.Finding
 		if damage == "" || holds && !slices.Contains(pki.PublicPaths(k.at), file.Path) {
 			continue
 		}
-		fix := applyRestores
+		lost := restorable(file.Path+" "+damage, file.Path)
 		if k.Shared == nil && want.Node.ControlPlane {
-			fix = RestoreFile(want, f, file.Path)
+			lost.Fix = RestoreFile(want, f, file.Path)
+			lost.ByApply = false
 		}
-		found = append(found, finding.Finding{Problem: file.Path + " " + damage, Fix: fix})
+		found = append(found, lost)
 	}
 	return found
 }
@@ -97,8 +116,8 @@ func RestoreFile(want *goal.Host, f inspect.Facts, path string) string {
 
 // whyLost describes the result of lost for a plan, with the fixes that are up to the operator.
 func (k Keyring) whyLost(want *goal.Host, f inspect.Facts) string {
-	return strings.Join(lists.Map(k.lost(want, f), func(lost finding.Finding) string {
-		if lost.Fix == applyRestores {
+	return strings.Join(lists.Map(k.lost(want, f), func(lost Lost) string {
+		if lost.ByApply {
 			return lost.Problem
 		}
 		return lost.Problem + " (" + lost.Fix + ")"
@@ -106,7 +125,7 @@ func (k Keyring) whyLost(want *goal.Host, f inspect.Facts) string {
 }
 
 // lostCerts describes the host's own certificates and kubeconfigs that it has lost.
-func lostCerts(want *goal.Host, f inspect.Facts) (problems []string) {
+func lostCerts(want *goal.Host, f inspect.Facts) (problems []Lost) {
 	if !hadCerts(want, f) {
 		return nil
 	}
@@ -114,13 +133,13 @@ func lostCerts(want *goal.Host, f inspect.Facts) (problems []string) {
 		switch {
 		case c.OnlyEnd || pki.IsPEM(f.Files[c.Path]):
 		case c.Path == c.KeyPath:
-			problems = append(problems, c.Path+" is missing or damaged")
+			problems = append(problems, restorable(c.Path+" is missing or damaged", c.Path))
 		default:
-			problems = append(problems, c.Path+" or "+c.KeyPath+" is missing or damaged")
+			problems = append(problems, restorable(c.Path+" or "+c.KeyPath+" is missing or damaged", c.Path, c.KeyPath))
 		}
 	}
 	if why := lostKubeletCert(want, f); why != "" {
-		problems = append(problems, why)
+		problems = append(problems, restorable(why, want.Inputs.Layout.Kubelet.ClientPEM))
 	}
 	return problems
 }

@@ -22,21 +22,25 @@ func (o *Observation) LostNodeFiles(id model.HostID) (finding.Finding, bool) {
 		return finding.Finding{}, false
 	}
 	fix := "run `quorate apply`, which rejoins the node with the container runtime and the kubelet that it has"
+	byApply := false
 	switch manual := manualRejoin(g, o, id, f); {
 	case manual != "":
 		fix = manual
 	case o.Have.ControlPlaneLost() != nil:
-		fix = "run `quorate etcd restore SNAPSHOT`, with the snapshot's archive of keys beside it; or run `quorate backup restore` if the " +
-			"cluster has a backup location"
+		const restore = "run `quorate etcd restore %s`, with the snapshot's archive of keys beside it; or run `quorate backup restore` " +
+			"if the cluster has a backup location"
+		fix = fmt.Sprintf(restore, "SNAPSHOT")
 		if on, has := lists.Find(o.IDs(), func(id model.HostID) bool { return o.Facts[id].EtcdSnapshot != "" }); has {
-			fix = strings.Replace(fix, "SNAPSHOT", host.Quote(string(on)+":"+plain.Line(o.Facts[on].EtcdSnapshot)), 1) +
+			fix = fmt.Sprintf(restore, host.Quote(string(on)+":"+plain.Line(o.Facts[on].EtcdSnapshot))) +
 				"; or choose another snapshot from `quorate etcd snapshot list`, which shows those that have keys"
 		}
 	case h.Node.ControlPlane && o.Shared == nil:
 		fix = "bring back a control plane node that has the keys, or copy " + g.Layout.Kubernetes + " from a backup's archive of keys to " +
 			"this host; then run `quorate apply`"
+	default:
+		byApply = true
 	}
-	return finding.Finding{Problem: whatIsGone(g, id, f), Fix: fix}, true
+	return finding.Finding{Problem: whatIsGone(g, id, f), Fix: fix, ByApply: byApply}, true
 }
 
 func whatIsGone(g *goal.Goal, id model.HostID, f inspect.Facts) string {

@@ -45,7 +45,7 @@ func TestHAProxyKeepsItsPort(t *testing.T) {
 		t.Errorf("served beside HAProxy: %v; elsewhere: %v", beside, alone)
 	}
 	g.Hosts["cp1"].Origin = model.FoundPods
-	if says := strings.Join(portConflicts(g, g.Hosts["cp1"], haproxy("8443")), "\n"); !strings.Contains(says, "another port") {
+	if says := describeAll(portConflicts(g, g.Hosts["cp1"], haproxy("8443"))); !strings.Contains(says, "another port") {
 		t.Error(says)
 	}
 }

@@ -22,6 +22,10 @@ type Observation struct {
 	Goal   *goal.Goal
 	Have   model.Cluster
 
+	// Conflict and Obstacles are the problems that Have has only as text: in Conflict, and in each host's Obstacle or LeftOut.
+	Conflict  model.Problem
+	Obstacles map[model.HostID][]model.Problem
+
 	Former []model.HostID // the control plane nodes in the last applied file, whose keys are trusted
 	// Addresses identifies the nodes that are not in the file, as the API has reported them during this run.
 	Addresses map[string]model.HostID
@@ -67,7 +71,7 @@ func (o *Observation) Clone() *Observation {
 func (o *Observation) AcceptedMoves() clone.Moves {
 	all := o.Moves()
 	maps.DeleteFunc(all, func(id model.HostID, _ model.Move) bool {
-		return o.recovering(o.Goal) || obstacle(o.Goal, o, id, o.Facts[id]) != ""
+		return o.recovering(o.Goal) || len(obstacles(o.Goal, o, id, o.Facts[id])) > 0
 	})
 	return o.Goal.MovesOf(all)
 }

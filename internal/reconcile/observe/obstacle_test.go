@@ -111,7 +111,8 @@ func TestFoundWorkerBecomesControlPlane(t *testing.T) {
 	}
 	ob := &Observation{Facts: map[model.HostID]inspect.Facts{"cp2": f, "cp1": {Files: map[string][]byte{g.Layout.PKI.CA.Key: []byte("x")}}},
 		API: APIView{Err: errors.New("none answers")}}
-	if firm, left := obstacle(g, ob, "cp2", f), leftOut(g, ob, "cp2", f); firm != "" || !strings.Contains(left, "no API server responds") {
+	left := leftOut(g, ob, "cp2", f)
+	if firm := obstacle(g, ob, "cp2", f); firm != "" || !strings.Contains(left.What, "no API server responds") {
 		t.Errorf("while no API server answers: %q, left out: %q", firm, left)
 	}
 }
@@ -156,7 +157,7 @@ func TestCopiedMachineID(t *testing.T) {
 	} {
 		at.cp2.Arch, at.cp2.Addresses = "x86_64", []string{"192.0.2.2"}
 		ob := &Observation{Goal: g, Facts: map[model.HostID]inspect.Facts{"cp1": at.cp1, "cp2": at.cp2}}
-		firm, left := obstacle(g, ob, "cp2", at.cp2), leftOut(g, ob, "cp2", at.cp2)
+		firm, left := obstacle(g, ob, "cp2", at.cp2), leftOut(g, ob, "cp2", at.cp2).Error()
 		if (firm != "") != at.firm || (left != "") != at.leftOut || !strings.Contains(firm+left+"cp1", "cp1") {
 			t.Errorf("%s: obstacle %q, left out %q", name, firm, left)
 		}
@@ -242,7 +243,7 @@ func TestPortOfARestartedPod(t *testing.T) {
 		t.Error(why)
 	}
 	f.Listeners[0].Unit = ""
-	if why := portConflicts(g, h, f); len(why) != 1 || !strings.Contains(why[0], "in use by kube-controller (pid 9161)") {
+	if why := portConflicts(g, h, f); len(why) != 1 || !strings.Contains(why[0].What, "in use by kube-controller (pid 9161)") {
 		t.Errorf("somebody else's process: %q", why)
 	}
 }
@@ -306,9 +307,13 @@ func TestStaticPodsOnAJoinedNode(t *testing.T) {
 		{g.Want.Name, dir + "/kube-vip.yaml", false}, {"", dir + "/kube-vip.yaml", true},
 		{g.Want.Name, dir + "/kube-apiserver.yaml", true}, {g.Want.Name, "/etc/k0s", true},
 	} {
-		why := occupied(g, &Observation{Goal: g}, "cp2", inspect.Facts{Marker: c.marker, Foreign: []string{c.file}})
+		why := occupied(g, &Observation{Goal: g}, "cp2", inspect.Facts{Marker: c.marker, Foreign: []string{c.file}}).Error()
 		if c.refused && !strings.Contains(why, c.file) || !c.refused && why != "" {
 			t.Errorf("%+v: %q", c, why)
 		}
 	}
+}
+
+func obstacle(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) string {
+	return describeAll(obstacles(g, o, id, f))
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // portConflicts finds unmanaged processes on ports that the host's components need.
-func portConflicts(g *goal.Goal, h *goal.Host, f inspect.Facts) (whys []string) {
+func portConflicts(g *goal.Goal, h *goal.Host, f inspect.Facts) (whys []model.Problem) {
 	for v := range model.NumComponents {
 		if h.Services[v] == nil || f.Up(v) || f.Services[v].Moving {
 			continue
@@ -34,7 +34,7 @@ func portConflicts(g *goal.Goal, h *goal.Host, f inspect.Facts) (whys []string) 
 			}
 			if slices.Contains(want, l.Port) && l.Unit != g.Layout.Unit(v) && l.PID != 0 {
 				why := fmt.Sprintf("port %s, which %s needs, is in use by %s (pid %d)", l.Port, v, l.Process, l.PID)
-				whys = lists.Add(whys, why+portAdvice(h, v)) // it may listen on several addresses
+				whys = lists.Add(whys, portAdvice(h, v, why)) // it may listen on several addresses
 			}
 		}
 	}
@@ -42,12 +42,12 @@ func portConflicts(g *goal.Goal, h *goal.Host, f inspect.Facts) (whys []string) 
 }
 
 // portAdvice completes the message about another process on a component's port.
-func portAdvice(h *goal.Host, v model.Component) string {
+func portAdvice(h *goal.Host, v model.Component, conflict string) model.Problem {
 	if h.Origin.Found() && slices.Contains(model.Balancers, v) {
-		return ", and clients may be reaching the API through it: use another port in controlPlaneEndpoint, and list the current endpoint in " +
-			"formerEndpoints"
+		return model.Problemf("%s, and clients may be reaching the API through it: use another port in controlPlaneEndpoint, and list "+
+			"the current endpoint in formerEndpoints", conflict)
 	}
-	return "; stop it first"
+	return model.Problem{What: conflict, Fix: "stop it first"}
 }
 
 // sharesPort reports whether a component and a listener are a host's API server and its nginx, where the endpoint has the API server's

@@ -41,18 +41,18 @@ func (o *Observation) proxySettings(g *goal.Goal, c *model.Cluster) {
 	}
 }
 
-// noNFTables returns why a switch to nftables cannot work, or "". Nodes outside the file count, because they share the ConfigMap.
-func (v APIView) noNFTables() string {
+// noNFTables returns why a switch to nftables cannot work. Nodes outside the file count, because they share the ConfigMap.
+func (v APIView) noNFTables() model.Problem {
 	p := v.Proxy
 	if p.To != "nftables" || p.From == p.To {
-		return ""
+		return model.Problem{}
 	}
-	keep := "; set spec.network.proxyMode back to " + p.From + " until "
+	keep := "set spec.network.proxyMode back to " + p.From + " until"
 	var old []model.HostID
 	for _, id := range slices.Sorted(maps.Keys(p.Versions)) {
 		if !release.NFTablesMode.In(p.Versions[id]) {
-			return fmt.Sprintf("nftables mode needs kube-proxy %s, but %s runs %s%sthe cluster is upgraded", release.NFTablesMode, id,
-				p.Versions[id], keep)
+			return model.Problemf("nftables mode needs kube-proxy %s, but %s runs %s", release.NFTablesMode, id, p.Versions[id]).
+				WithFix("%s the cluster is upgraded", keep)
 		}
 		var major, minor int
 		if _, err := fmt.Sscanf(v.Nodes[id].Kernel, "%d.%d", &major, &minor); err == nil &&
@@ -61,9 +61,9 @@ func (v APIView) noNFTables() string {
 		}
 	}
 	if len(old) == 0 {
-		return ""
+		return model.Problem{}
 	}
-	return "nftables mode needs Linux 5.13" + keep + "the kernel is upgraded on " + model.Join(old, ", ")
+	return model.Problemf("nftables mode needs Linux 5.13").WithFix("%s the kernel is upgraded on %s", keep, model.Join(old, ", "))
 }
 
 // proxyNotes names the settings that have no effect, and what a change leaves to the operator.

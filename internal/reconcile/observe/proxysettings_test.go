@@ -18,7 +18,7 @@ func TestNFTablesNeedsVersionAndKernel(t *testing.T) {
 	} {
 		v := APIView{Nodes: map[model.HostID]kubeapi.NodeStatus{"w1": {Kernel: c.kernel}},
 			Proxy: ProxyView{ProxyEdit: addon.ProxyEdit{From: c.from, To: "nftables"}, Versions: map[model.HostID]string{"w1": c.version}}}
-		if got := v.noNFTables(); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if got := v.noNFTables().Error(); !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

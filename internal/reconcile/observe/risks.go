@@ -44,7 +44,7 @@ func (o *Observation) expiring(now time.Time) (risks []Risk) {
 	var groups lists.Groups[group, Expiry]
 	for _, e := range lists.Where(o.Expiries(now), func(e Expiry) bool { return e.Soon }) {
 		g := group{e.Host, e.What, e.When(now), e.Fix}
-		if e.Fix == extendCA {
+		if e.renewal == renewByExtending {
 			g.host = ""
 		} else if e.Kind == ManagedExpiry {
 			g.what = ""
@@ -54,11 +54,11 @@ func (o *Observation) expiring(now time.Time) (risks []Risk) {
 	for g, all := range groups.All() {
 		e := all[0]
 		r := Risk{Kind: e.Kind, Expired: now.After(e.NotAfter), Finding: finding.Finding{Host: string(g.host), Check: "certificates",
-			Level: finding.Warning, Problem: e.What + " " + g.date, Fix: e.Fix}}
+			Level: finding.Warning, Problem: e.What + " " + g.date, Fix: e.Fix, ByApply: e.renewal == renewByApply}}
 		r.Urgent = e.Kind != UserExpiry && (r.Expired || e.Kind != ManagedExpiry && e.NotAfter.Sub(now) < urgent)
 		if e.Kind == ManagedExpiry && len(all) > 1 {
 			r.Problem = "the certificates " + strings.Join(lists.Map(all, func(e Expiry) string { return e.Name }), ", ") + " " +
-				strings.Replace(g.date, "expires", "expire", 1)
+				e.when(now, "expire")
 		}
 		if r.Expired && r.Urgent {
 			r.Level = finding.Error
@@ -75,7 +75,9 @@ func (o *Observation) expiring(now time.Time) (risks []Risk) {
 }
 
 // When describes when the certificate expires or has expired, without a subject.
-func (e Expiry) When(now time.Time) string {
+func (e Expiry) When(now time.Time) string { return e.when(now, "expires") }
+
+func (e Expiry) when(now time.Time, verb string) string {
 	date := e.NotAfter.UTC().Format(time.DateOnly)
 	if now.After(e.NotAfter) {
 		return "expired on " + date
@@ -84,7 +86,7 @@ func (e Expiry) When(now time.Time) string {
 	if left > 2*day {
 		left = left.Truncate(day) // as status counts them
 	}
-	return fmt.Sprintf("expires on %s (in %s)", date, pki.Span(left))
+	return fmt.Sprintf("%s on %s (in %s)", verb, date, pki.Span(left))
 }
 
 // expiredCA explains which of the cluster's CAs can no longer sign anything.
@@ -107,6 +109,13 @@ func maintenanceRisk(check string, id model.HostID, fix, format string, args ...
 		Finding: finding.Finding{Level: finding.Warning, Check: check, Host: string(id), Problem: fmt.Sprintf(format, args...), Fix: fix}}
 }
 
+// stoppedRisk reports one of quorate's own units that an apply would start again.
+func stoppedRisk(check string, id model.HostID, problem string) Risk {
+	r := maintenanceRisk(check, id, "run `quorate apply`", "%s", problem)
+	r.ByApply = true
+	return r
+}
+
 // timerRisks reports the hosts on which the maintenance timer has stopped.
 func (o *Observation) timerRisks(now time.Time) (risks []Risk) {
 	if o.Goal.File.Spec.Keep == nil {
@@ -116,8 +125,7 @@ func (o *Observation) timerRisks(now time.Time) (risks []Risk) {
 		f := o.Facts[id]
 		switch k := f.Agent; {
 		case k.Timer.Digest != "" && !k.Timer.Valid:
-			risks = append(risks, maintenanceRisk("timer", id, "run `quorate apply`",
-				"the maintenance timer is disabled, or its binary is missing"))
+			risks = append(risks, stoppedRisk("timer", id, "the maintenance timer is disabled, or its binary is missing"))
 		case k.Timer.Digest == "" && k.Report.At.IsZero(): // it is not installed yet
 		case k.Report.At.IsZero() && !k.Installed.IsZero() && now.Add(f.Offset).Sub(k.Installed) > lateRun:
 			risks = append(risks, maintenanceRisk("timer", id, runTimer, "the maintenance timer has never reported a run"))

@@ -116,7 +116,7 @@ func TestPackagedContainerdOnANewHost(t *testing.T) {
 		"differs from":      {Runtimes: stock, Containerd: inspect.ContainerdPackage{Edited: true}},
 		"did not install":   {Runtimes: map[string]string{"containerd": "/etc/systemd/system/containerd.service"}},
 	} {
-		if got := unfit(g, &Observation{}, "w1", f); (got == "") != (says == "") || !strings.Contains(got, says) {
+		if got := unfit(g, &Observation{}, "w1", f).Error(); (got == "") != (says == "") || !strings.Contains(got, says) {
 			t.Errorf("got %q, want %q", got, says)
 		}
 	}

@@ -52,7 +52,7 @@ func (s SoleFlag) Fix() string {
 }
 
 // soleElsewhere returns the settings on other hosts that keep a new host from joining them. A recovery removes etcd's by itself.
-func soleElsewhere(g *goal.Goal, o *Observation, h *goal.Host, f inspect.Facts) (whys []string) {
+func soleElsewhere(g *goal.Goal, o *Observation, h *goal.Host, f inspect.Facts) (whys []model.Problem) {
 	joined := f.Data || f.Bootstrapped || f.Services[model.APIServer].Installed || f.Files[g.Layout.PKI.Leaf(pki.APIServer).Cert] != nil
 	if joined || o.recovering(g) {
 		return nil
@@ -60,13 +60,15 @@ func soleElsewhere(g *goal.Goal, o *Observation, h *goal.Host, f inspect.Facts) 
 	for _, s := range SoleFlags {
 		for _, id := range o.IDs() {
 			if h.Services[s.Component] != nil && s.In(o.Facts[id].Services[s.Component].Argv) {
-				whys = append(whys, fmt.Sprintf("%s on %s runs with %s, so %s; %s", s.Component, id, s, s.Impact, s.Fix()))
+				whys = append(whys, model.Problemf("%s on %s runs with %s, so %s", s.Component, id, s, s.Impact).
+					WithFix("%s", s.Fix()))
 			}
 		}
 	}
 	if id, plain := plainPeer(o); plain && h.Services[model.Etcd] != nil {
-		whys = append(whys, fmt.Sprintf("the etcd member on %s has a peer URL without TLS, and quorate adds only members that use TLS; "+
-			"give the members peer certificates and https URLs (etcdctl member update) first", id))
+		whys = append(whys, model.Problemf("the etcd member on %s has a peer URL without TLS, and quorate adds only members that use "+
+			"TLS", id).
+			WithFix("give the members peer certificates and https URLs (etcdctl member update) first"))
 	}
 	return whys
 }

@@ -22,17 +22,18 @@ const (
 )
 
 // addressTaken refuses an etcd host at an address that the member list still has for another member, unless it can take that address over.
-func addressTaken(g *goal.Goal, o *Observation, id model.HostID, m model.Move) string {
+func addressTaken(g *goal.Goal, o *Observation, id model.HostID, m model.Move) model.Problem {
 	other := o.listedAt(g, id, m)
 	if other == "" {
-		return ""
+		return model.Problem{}
 	}
 	why := o.noSwap(g, id, other)
 	if why == "" {
-		return ""
+		return model.Problem{}
 	}
-	return fmt.Sprintf("its address %s is still that of the etcd member %s, and %s; give %s an address that no member has had, on the host "+
-		"and in the file, and apply; then change it to %[1]s, and apply again", g.Hosts[id].Node.Address, other, why, id)
+	return model.Problemf("its address %s is still that of the etcd member %s, and %s", g.Hosts[id].Node.Address, other, why).
+		WithFix("give %s an address that no member has had, on the host and in the file, and apply; then change it to %s, and "+
+			"apply again", id, g.Hosts[id].Node.Address)
 }
 
 // listedAt returns the host whose member is or may be listed at the address of the etcd host id, or "".

@@ -18,7 +18,7 @@ func TestUnmanagedVirtualIP(t *testing.T) {
 		VRID: 100, AdvertMilliseconds: 200}}
 	g := o.Goal(t)
 	f := inspect.Facts{Addresses: []string{"192.0.2.11", "192.0.2.100"}}
-	if why := unmanagedVIP(g, g.Hosts["cp1"], f); !strings.Contains(why, "already has the virtual IP 192.0.2.100") {
+	if why := unmanagedVIP(g, g.Hosts["cp1"], f).Error(); !strings.Contains(why, "already has the virtual IP 192.0.2.100") {
 		t.Errorf("held by others: %q", why)
 	}
 	for name, seen := range map[string]map[model.Component]service.State{
@@ -26,7 +26,7 @@ func TestUnmanagedVirtualIP(t *testing.T) {
 		"a retired Keepalived": {model.Keepalived: {PID: 7}},
 	} {
 		f.Services = seen
-		if why := unmanagedVIP(g, g.Hosts["cp1"], f); why != "" {
+		if why := unmanagedVIP(g, g.Hosts["cp1"], f).Error(); why != "" {
 			t.Errorf("held by %s: %q", name, why)
 		}
 	}

@@ -29,7 +29,7 @@ func stillUsed(have, want model.Cluster) (refused []Refused) {
 		default:
 			about.Host = providers[slices.IndexFunc(providers, leaves)]
 		}
-		refused = append(refused, Refused{about, OperatorError{fmt.Errorf("%s; first %s", client.Problem(), client.Fix)}})
+		refused = append(refused, Refused{about, OperatorError{model.Problemf("%s", client.Problem()).WithFix("first %s", client.Fix)}})
 	}
 	return refused
 }

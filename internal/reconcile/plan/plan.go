@@ -102,11 +102,21 @@ func (e UnreachedError) unasked() string {
 // CauseError is the unmet precondition of a step that would fix nothing, because the root cause is on
 // another host or between hosts. The rest of the plan may continue without it.
 type CauseError struct {
-	Host model.HostID // where the root cause is
-	What string       // the cause, and what to do about it
+	Host  model.HostID // where the root cause is
+	What  string
+	Fix   string
+	Check string // as in model.Problem
 }
 
-func (e CauseError) Error() string { return fmt.Sprintf("%s: %s", e.Host, e.What) }
+// Cause returns the CauseError for a problem on a host.
+func Cause(id model.HostID, p model.Problem) error {
+	return CauseError{Host: id, What: p.What, Fix: p.Fix, Check: p.Check}
+}
+
+func (e CauseError) Error() string { return fmt.Sprintf("%s: %v", e.Host, e.Unwrap()) }
+
+// Unwrap returns the cause as a model.Problem.
+func (e CauseError) Unwrap() error { return model.Problem{Check: e.Check, What: e.What, Fix: e.Fix} }
 
 // OperatorError is a precondition that waiting cannot satisfy: the operator must act, and nothing starts
 // until then.
@@ -135,7 +145,7 @@ func (r Refused) reason() (id model.HostID, text string, named bool) {
 	case errors.As(r.Err, &away):
 		return away.Host, away.Error(), true
 	case errors.As(r.Err, &cause):
-		return cause.Host, cause.What, false
+		return cause.Host, cause.Unwrap().Error(), false
 	}
 	return r.Step.Host, r.Err.Error(), false
 }
@@ -230,11 +240,20 @@ func Make(have, want model.Cluster, rules []Rule) Plan {
 	}
 }
 
+// Conflict returns the error for a cluster whose Conflict is set.
+func Conflict(c model.Cluster) error {
+	return OperatorError{model.Problem{Check: model.ConflictCheck, What: c.Conflict}}
+}
+
 // conflict returns a problem that blocks all changes, even if each host by itself matches the file.
 func conflict(c, want model.Cluster, rules []Rule) (Refused, bool) {
 	about := About{Kind: "conflict", Host: model.HostID(c.Name), Title: "any change"}
-	why := c.Conflict
-	if why == "" && c.ExpiredCA.Essential && !slices.ContainsFunc(rules, func(rule Rule) bool { // a restarted component would not come back
+	if c.Conflict != "" {
+		return Refused{about, Conflict(c)}, true
+	}
+
+	why := ""
+	if c.ExpiredCA.Essential && !slices.ContainsFunc(rules, func(rule Rule) bool { // a restarted component would not come back
 		return slices.ContainsFunc(rule(c, want), func(s Step) bool { return s.About().ExtendsCA })
 	}) {
 		why = c.ExpiredCA.Why

@@ -25,7 +25,7 @@ func TestPlansWithoutACAKey(t *testing.T) {
 	} {
 		want := steptest.Want(c.cps, c.workers)
 		have := steptest.Fresh(want, steptest.Made(three, "w1 w2"))
-		have.MissingKeys = model.MissingKeys{CA: c.ca, Why: "no node has the.key"}
+		have.MissingKeys = model.MissingKeys{CA: c.ca, Why: model.Problem{What: "no node has the.key"}}
 		if c.due {
 			have.Edit("cp1", func(h *model.Host) { h.Certs = model.Is(model.Installed{Digest: "old"}) })
 		}

@@ -108,7 +108,8 @@ func TestFileIsStoredAfterTheSwitchToNFTables(t *testing.T) {
 func TestHarmfulKubeletSettingBlocksThePlan(t *testing.T) {
 	have, want := adoptedPair()
 	have.Edit("cp1", func(h *model.Host) {
-		h.KubeletSettings = model.KubeletSettings{Due: model.SetOf("--pod-manifest-path"), Harm: "it stops the static pods"}
+		h.KubeletSettings = model.KubeletSettings{Due: model.SetOf("--pod-manifest-path"),
+			Harm: model.Problem{What: "it stops the static pods"}}
 	})
 	if p := plan.Make(have, want, step.Rules()); len(p.Blocked) == 0 || !strings.Contains(p.Text(), "it stops the static pods") {
 		t.Errorf("the plan is not blocked:\n%s", p.Text())

@@ -18,8 +18,9 @@ func repairFirst(rule plan.Rule) plan.Rule {
 		}
 		why := errors.New("the API does not accept writes yet")
 		if have.Writes.NoSpace && !have.Writes.CanDisarm {
-			why = plan.CauseError{Host: model.HostID(have.Name),
-				What: "etcd has raised the NOSPACE alarm and rejects writes; `quorate doctor` shows what takes the space, and how to make room"}
+			why = plan.CauseError{Host: model.HostID(have.Name), Check: model.EtcdCheck,
+				What: "etcd has raised the NOSPACE alarm and rejects writes",
+				Fix:  "`quorate doctor` shows what takes the space, and how to make room"}
 		}
 		steps := append(run.DisarmRule(have, want), rule(have, want)...)
 		// An API server or controller may not stay up until it can write, and its step would end the run.

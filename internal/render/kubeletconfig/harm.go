@@ -2,9 +2,9 @@ package kubeletconfig
 
 import (
 	"cmp"
-	"fmt"
 	"path"
 
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 )
 
@@ -40,9 +40,9 @@ func (s Settings) Harm(files []edit.File, flags edit.Flags) error {
 		will = cmp.Or(will, setting.unset)
 
 		if was != "" && path.Clean(will) != path.Clean(was) {
-			return fmt.Errorf("the cluster file changes the kubelet's %s (--%s) from %q to %q, which %s; remove that setting from the file; "+
-				"or first make that change on the node yourself",
-				setting.field, setting.flag, was, will, setting.harm)
+			return model.Problemf("the cluster file changes the kubelet's %s (--%s) from %q to %q, which %s",
+				setting.field, setting.flag, was, will, setting.harm).
+				WithFix("remove that setting from the file; or first make that change on the node yourself")
 		}
 	}
 	return nil

@@ -49,9 +49,10 @@ type Timing struct {
 }
 
 // Summary returns the finding on one line, for a plan or an error message.
-func (f Finding) Summary() string { return join("; ", f.located(), f.Fix) }
+func (f Finding) Summary() string { return join("; ", f.Located(), f.Fix) }
 
-func (f Finding) located() string {
+// Located returns the problem, preceded by where it is.
+func (f Finding) Located() string {
 	if f.Line > 0 {
 		f.File += fmt.Sprintf(":%d", f.Line)
 	}
@@ -60,7 +61,7 @@ func (f Finding) located() string {
 
 // String returns the finding as reports print it, without a final newline.
 func (f Finding) String() string {
-	text := join(": ", labels[f.Level], f.located())
+	text := join(": ", labels[f.Level], f.Located())
 	if f.Check != "" {
 		text += " [" + f.Check + "]"
 	}

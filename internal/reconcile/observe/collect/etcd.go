@@ -136,7 +136,7 @@ func (o *Observer) statuses(ctx context.Context, v *observe.EtcdView, query []mo
 		of = append(of, fmt.Sprintf("%s (%x)", id, v.Status[id].ClusterID))
 	}
 	if len(clusters) > 1 {
-		v.Conflict = "the etcd members on these hosts belong to different clusters: " + strings.Join(of, ", ") + "; " +
-			"nothing will be changed until it is clear which cluster is meant"
+		v.Conflict = model.Problemf("the etcd members on these hosts belong to different clusters: %s", strings.Join(of, ", ")).
+			WithFix("nothing will be changed until it is clear which cluster is meant")
 	}
 }

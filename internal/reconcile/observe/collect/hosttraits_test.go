@@ -75,10 +75,10 @@ func TestForgedPodCIDRs(t *testing.T) {
 						t.Errorf("%s, API %t: cp1 gets\n%s", name, api, text)
 					}
 				}
-				if got := g.Hosts["cp2"].Node.PodCIDR; got != "10.244.1.0/24" || g.LeftOut["cp2"] != "" {
+				if got := g.Hosts["cp2"].Node.PodCIDR; got != "10.244.1.0/24" || g.LeftOut["cp2"].Exists() {
 					t.Errorf("%s, API %t: cp2 gets %s, %q", name, api, got, g.LeftOut)
 				}
-				if left := g.LeftOut["a-worker"] != ""; left != (cidr == "10.244.1.0/24" && !api) {
+				if left := g.LeftOut["a-worker"].Exists(); left != (cidr == "10.244.1.0/24" && !api) {
 					t.Errorf("%s, API %t: left out are %q", name, api, g.LeftOut)
 				}
 			}

@@ -80,8 +80,8 @@ func (s ConfigureProxy) About() plan.About {
 }
 
 func (s ConfigureProxy) Need(c model.Cluster) error {
-	if s.is.Refusal != "" {
-		return precond.Operator(s.is.Refusal)
+	if s.is.Refusal.Exists() {
+		return plan.OperatorError{Err: s.is.Refusal}
 	}
 	if err := cmp.Or(s.Reach(c), s.early); err != nil {
 		return err

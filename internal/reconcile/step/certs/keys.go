@@ -81,9 +81,11 @@ func (s CopyKeys) Need(c model.Cluster) error {
 	}
 	if c.Hosts[s.ID].Keys.Is(model.OtherKeys) {
 		if !s.Want.Roles.Has(model.ControlPlane) { // the plan can proceed without it
-			return plan.CauseError{Host: s.ID, What: "it holds keys that do not belong to this cluster; reset it, or remove it from the file"}
+			return plan.CauseError{Host: s.ID, What: "it holds keys that do not belong to this cluster",
+				Fix: "reset it, or remove it from the file"}
 		}
-		return precond.Operator("it holds the keys of another cluster; reset it with that cluster's file, or remove it from the file")
+		return plan.OperatorError{Err: model.Problemf("it holds the keys of another cluster").
+			WithFix("reset it with that cluster's file, or remove it from the file")}
 	}
 	if _, ok := precond.Anyone(c, precond.HoldsKeys); !ok {
 		if err := c.ControlPlaneLost(); err != nil {

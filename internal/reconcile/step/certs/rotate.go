@@ -80,8 +80,9 @@ func (s RotateKey) Need(c model.Cluster) error {
 		switch {
 		case !h.Roles.Has(model.ControlPlane) && !h.Runs(model.APIServer):
 		case !h.Up():
-			return precond.Operator(fmt.Sprintf("%s could not be queried, and every control plane node must take part in a rotation; "+
-				"bring it back or replace it, then rotate again", id))
+			return plan.OperatorError{Err: model.Problemf("%s could not be queried, and every control plane node must take part in a "+
+				"rotation", id).
+				WithFix("bring it back or replace it, then rotate again")}
 		case !precond.HoldsKeys(h) || !c.HasRead(&h, s.key) || !h.Ready.Is(true):
 			return fmt.Errorf("the API server on %s is not ready with the latest %s yet", id, s.key)
 		case slices.ContainsFunc(s.key.Readers(), func(v model.Component) bool { return !h.Runs(v) && !h.Components[v].Disk.Is("") }):

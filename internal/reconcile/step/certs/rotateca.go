@@ -50,16 +50,18 @@ func CAsSettled(have, want model.Cluster) error {
 		h, w := have.Hosts[id], want.At(id)
 		switch {
 		case h.Unlisted:
-			return precond.Operator(fmt.Sprintf("%s is not in the file, so it would not get the new CA; add it or remove it from the cluster", id))
+			return plan.OperatorError{Err: model.Problemf("%s is not in the file, so it would not get the new CA", id).
+				WithFix("add it or remove it from the cluster")}
 		case h.Etcd.Recovery.Chosen.ID != "":
-			return precond.Operator("a recovery of etcd is not finished; run quorate apply first")
+			return plan.OperatorError{Err: model.Problemf("a recovery of etcd is not finished").WithFix("run quorate apply first")}
 		case w.Roles == 0 || !slices.ContainsFunc(model.CAKeys, w.Trusts), h.Missed() && !want.IsCritical(id):
 		case !h.Up() && want.IsCritical(id):
-			return precond.Operator(fmt.Sprintf("%s could not be queried, and only workers may miss a rotation; bring it back or replace it, "+
-				"then rotate again", id))
+			return plan.OperatorError{Err: model.Problemf("%s could not be queried, and only workers may miss a rotation", id).
+				WithFix("bring it back or replace it, then rotate again")}
 		case !h.Up() || h.LeftOut != "":
-			return precond.Operator(fmt.Sprintf("%s cannot be updated (%s), and may still run pods; fix that, or power it off and wait until "+
-				"its node is NotReady, then rotate again", id, cmp.Or(h.LeftOut, h.Reached.Why())))
+			return plan.OperatorError{Err: model.Problemf("%s cannot be updated (%s), and may still run pods",
+				id, cmp.Or(h.LeftOut, h.Reached.Why())).
+				WithFix("fix that, or power it off and wait until its node is NotReady, then rotate again")}
 		case notYet == nil:
 			notYet = usesLatestCAs(have, id, &h, w)
 		}

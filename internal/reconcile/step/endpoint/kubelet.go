@@ -90,8 +90,8 @@ out=$(curl -qgsS --noproxy '*' -m 5 -o /dev/null --cacert $AT_CA_CERT "https://$
 func tryEndpoint(ctx context.Context, e remote.Env) error {
 	failure, err := remote.Sh(ctx, e, "try the endpoint", e.Goal.Layout.Script(tryEndpointScript), e.Goal.Base.Endpoint())
 	if err == nil && failure != "" {
-		err = remote.NotYet("the endpoint does not route to an API server from this host (%s); check for a pod with that hostPort, and for "+
-			"firewall rules", failure)
+		err = remote.NotYet("the endpoint does not route to an API server from this host (%s); check for a pod with that hostPort, "+
+			"and for firewall rules", failure)
 	}
 	return err
 }

@@ -32,8 +32,9 @@ func (s Retire) Need(c model.Cluster) error {
 		return err
 	}
 	if !precond.WantsLocalLB(s.Want) && !precond.HasSharedLB(c) && !s.Want.EndpointUp.Is(true) {
-		return precond.Operator("the cluster has an endpoint and load balancers that are no longer in the file, and quorate cannot remove an " +
-			"endpoint yet; restore controlPlaneEndpoint and loadBalancer in the file")
+		return plan.OperatorError{Err: model.Problemf("the cluster has an endpoint and load balancers that are no longer in the " +
+			"file, and quorate cannot remove an endpoint yet").
+			WithFix("restore controlPlaneEndpoint and loadBalancer in the file")}
 	}
 	h := c.Hosts[s.ID]
 	for _, v := range slices.Concat(model.LocalLBs, sharedParts) {

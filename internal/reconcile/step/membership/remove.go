@@ -29,20 +29,20 @@ func (s RemoveMember) About() plan.About {
 
 func (s RemoveMember) Need(c model.Cluster) error {
 	if c.Conflict != "" {
-		return precond.Operator(c.Conflict)
+		return plan.Conflict(c)
 	}
-	if why := feature.RemoveMember.Refusal(c.Origins); why != "" {
+	if why := feature.RemoveMember.Problem(c.Origins); why.Exists() {
 		if c.At(s.ID).Runs(model.APIServer) { // the rest of the plan would remove only half of the host
-			return precond.Operator(why)
+			return plan.OperatorError{Err: why}
 		}
-		return plan.CauseError{Host: s.ID, What: why}
+		return plan.Cause(s.ID, why)
 	}
 	if !c.Quorum("") {
 		return precond.NoQuorum(c, ", so its membership cannot change")
 	}
 	after := c.Clone()
 	if s.Effect(&after); !after.Quorum("") {
-		return errors.New("without it etcd would have no quorum; another member must come back or join first")
+		return model.Problemf("without it etcd would have no quorum").WithFix("another member must come back or join first")
 	}
 	if h := c.Hosts[s.ID]; h.Up() && h.Runs(model.APIServer) && s.Want.Roles == 0 {
 		return errors.New("its API server is still running")

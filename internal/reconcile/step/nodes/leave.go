@@ -65,9 +65,9 @@ func (s Stop) onlyServer(c model.Cluster) error {
 	by := model.Route{Kind: model.FixedServer, Backends: model.SetOf(s.ID)}
 	for _, id := range c.IDs() {
 		if h := c.Hosts[id]; id != s.ID && precond.Stays(h) && h.Up() && h.Via.Is(by) && h.Origin.Found() {
-			return precond.Operator(fmt.Sprintf("%s reaches the API only through the address of %s. Point it elsewhere first: "+
-				"if the cluster has no endpoint, add one (controlPlaneEndpoint and loadBalancer in the file); if that address is the endpoint, "+
-				"move it to another machine", id, s.ID))
+			return plan.OperatorError{Err: model.Problemf("%s reaches the API only through the address of %s. Point it elsewhere "+
+				"first: if the cluster has no endpoint, add one (controlPlaneEndpoint and loadBalancer in the file)", id, s.ID).
+				WithFix("if that address is the endpoint, move it to another machine")}
 		}
 	}
 	return nil

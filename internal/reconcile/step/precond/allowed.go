@@ -2,9 +2,7 @@ package precond
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strings"
 
 	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/release"
@@ -13,8 +11,8 @@ import (
 )
 
 // refusedVersions returns why a host's versions cannot be changed to the file's, or "" if they can.
-func refusedVersions(c model.Cluster, have, want *model.Host) string {
-	var says []string
+func refusedVersions(c model.Cluster, have, want *model.Host) model.Problem {
+	var says []model.Problem
 	for v := range model.NumComponents {
 		if !Changes(have, want, v) {
 			continue
@@ -27,13 +25,22 @@ func refusedVersions(c model.Cluster, have, want *model.Host) string {
 		if desired := want.Components[v].Version; release.Binary(desired) != desired {
 			todo += " and remove upgrade.emulate"
 		}
-		message := fmt.Sprintf("it runs %s %s, but the file specifies %s: %s; %s, then try again", product(v),
-			have.Components[v].Version, want.Components[v].Version, why, todo)
+		message := model.Problemf("it runs %s %s, but the file specifies %s: %s",
+			product(v), have.Components[v].Version, want.Components[v].Version, why).
+			WithFix("%s, then try again", todo)
 		if why != "" {
 			says = lists.Add(says, message)
 		}
 	}
-	return strings.Join(says, "; ")
+	if len(says) == 0 {
+		return model.Problem{}
+	}
+
+	first := says[0]
+	for _, next := range says[1:] {
+		first.Fix += "; " + next.Error()
+	}
+	return first
 }
 
 // refusedVersion checks the version change of one component. apply splits a longer upgrade into intermediate versions. A kubelet may skip

@@ -14,7 +14,7 @@ func TestUnsupportedUpgrades(t *testing.T) {
 	} {
 		var have, want model.Host
 		have.Components[model.APIServer].Version, want.Components[model.APIServer].Version = c[0], c[1]
-		if got := refusedVersions(model.New("t"), &have, &want); (got == "") != (c[2] == "") || !strings.Contains(got, c[2]) {
+		if got := refusedVersions(model.New("t"), &have, &want).Error(); (got == "") != (c[2] == "") || !strings.Contains(got, c[2]) {
 			t.Errorf("%s to %s: %q, want %q", c[0], c[1], got, c[2])
 		}
 	}
@@ -30,7 +30,7 @@ func TestEtcdThatRejectsTheAPIServer(t *testing.T) {
 		want, cluster := have, model.New("t")
 		want.Components[model.Etcd].Version = c.etcd
 		cluster.Put("a", have)
-		if got := refusedVersions(cluster, &have, &want); (got != "") != c.refused {
+		if got := refusedVersions(cluster, &have, &want).Error(); (got != "") != c.refused {
 			t.Errorf("etcd %s with Kubernetes %s: %q", c.etcd, c.kubernetes, got)
 		}
 	}

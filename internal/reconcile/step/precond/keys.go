@@ -16,8 +16,9 @@ func CanJoin(o Host, c model.Cluster) error {
 	h := c.Hosts[o.ID]
 	newNode := o.Want.Roles.Node() && h.Components[model.Kubelet].Disk.Is("")
 	newControlPlane := o.Want.Roles.Has(model.ControlPlane) && h.Components[model.APIServer].Disk.Is("")
-	if missing := c.MissingKeys; newNode && missing.CA || newControlPlane && missing.Why != "" {
-		return Operator("it needs new certificates to join, but " + missing.Why)
+	if missing := c.MissingKeys; newNode && missing.CA || newControlPlane && missing.Why.Exists() {
+		return plan.OperatorError{Err: model.Problem{What: "it needs new certificates to join, but " + missing.Why.What,
+			Fix: missing.Why.Fix}}
 	}
 	return nil
 }
@@ -30,7 +31,7 @@ func CanIssue(o Host, c model.Cluster) error {
 	if err := CanJoin(o, c); err != nil || !c.MissingKeys.CA || !o.Want.Roles.Node() && !o.Want.Roles.Has(model.ControlPlane) {
 		return err
 	}
-	return plan.CauseError{Host: o.ID, What: "its certificates cannot be issued: " + c.MissingKeys.Why}
+	return plan.CauseError{Host: o.ID, What: "its certificates cannot be issued: " + c.MissingKeys.Why.What, Fix: c.MissingKeys.Why.Fix}
 }
 
 // An etcd member that has loaded an expired CA certificate accepts no new connection, not even from a member that has restarted with the

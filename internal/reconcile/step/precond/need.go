@@ -34,7 +34,7 @@ func NoAPI(c model.Cluster, more string) error {
 // Reach is the precondition of every step that changes a host: the host is reachable, and nothing forbids changing it.
 func (o Host) Reach(c model.Cluster) error {
 	if c.Conflict != "" {
-		return Operator(c.Conflict)
+		return plan.Conflict(c)
 	}
 	h := c.Hosts[o.ID]
 	if !h.Up() {
@@ -47,23 +47,23 @@ func (o Host) Reach(c model.Cluster) error {
 		return Operator(fmt.Sprintf("could not determine whether %s is free to use: %s", o.ID, h.Obstacle.Why()))
 	}
 	if what != "" {
-		return Operator(what)
+		return plan.OperatorError{Err: model.Problem{Check: model.ObstacleCheck, What: what}}
 	}
 	if h.LeftOut != "" {
-		return plan.CauseError{Host: o.ID, What: h.LeftOut}
+		return plan.CauseError{Host: o.ID, What: h.LeftOut, Check: model.ObstacleCheck}
 	}
-	if what := refusedVersions(c, &h, o.Want); what != "" {
+	if what := refusedVersions(c, &h, o.Want); what.Exists() {
 		return o.Refuse(c, what)
 	}
 	return nil
 }
 
 // Refuse returns the error for a problem that the operator must fix. On a worker, it does not block the other hosts.
-func (o Host) Refuse(c model.Cluster, what string) error {
+func (o Host) Refuse(c model.Cluster, what model.Problem) error {
 	if c.IsCritical(o.ID) {
-		return Operator(what)
+		return plan.OperatorError{Err: what}
 	}
-	return plan.CauseError{Host: o.ID, What: what}
+	return plan.Cause(o.ID, what)
 }
 
 // hasLeft reports whether the host is no longer in the file, and is neither an etcd member nor a node.
@@ -98,7 +98,7 @@ func (o Host) Partitioned(c model.Cluster, h model.Host, v model.Component, serv
 	if s.Hangs {
 		todo = "find out why it hangs (check its log and the disk), or restart it manually, then apply again"
 	}
-	return plan.CauseError{Host: s.Host, What: fmt.Sprintf("%s; %s", s, todo)}
+	return plan.CauseError{Host: s.Host, What: s.String(), Fix: todo, Check: model.EtcdCheck}
 }
 
 // Prepared is the precondition of every service on a host: its packages, system settings and binaries are installed.

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
 // RestartsRouter reports whether quorate-lb must restart to gain or lose the virtual IP: a process gets the capabilities for
@@ -127,11 +128,11 @@ func BegunLeaving(c model.Cluster) bool {
 // until every reachable node can reach an API server through it. If one cannot, the whole plan is blocked.
 func (o Host) ExternalWorks(c model.Cluster) error {
 	h := c.Hosts[o.ID]
-	switch refusal := feature.SwitchToExternal.HostRefusal(h.Origin); {
+	switch refusal := feature.SwitchToExternal.Problem(model.AllOf(h.Origin)); {
 	case !o.LeavesOurs(&h):
 		return nil
-	case refusal != "":
-		return Operator(refusal)
+	case refusal.Exists():
+		return plan.OperatorError{Err: refusal}
 	case len(c.Serving()) == 0:
 		return NoAPI(c, " to test the endpoint's new route with")
 	case BegunLeaving(c):
@@ -157,9 +158,10 @@ func (o Host) ExternalWorks(c model.Cluster) error {
 	case n == 0:
 		return nil
 	}
-	return Operator("the endpoint's name must bypass quorate's load balancers, but without them no API server is reachable from " +
-		strings.Join(lack, ", ") + ". Set up the name and the external load balancer (quorate status lists the requirements), or restore " +
-		"loadBalancer.kind, then apply again; nothing will be changed until then")
+	return plan.OperatorError{Err: model.Problemf("the endpoint's name must bypass quorate's load balancers, but without them "+
+		"no API server is reachable from %s. Set up the name and the external load balancer (quorate status lists the "+
+		"requirements), or restore loadBalancer.kind, then apply again", strings.Join(lack, ", ")).
+		WithFix("nothing will be changed until then")}
 }
 
 // Repoints reports whether the endpoint's name is to move to or from the node-local load balancer, on a node that uses the name. The

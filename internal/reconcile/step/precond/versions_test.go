@@ -43,7 +43,7 @@ func TestRollbackNeedsAHostWithTheOldVersion(t *testing.T) {
 			c := model.New("t")
 			c.Put("cp1", have)
 			c.Put("cp2", other)
-			if got := refusedVersions(c, &have, &old); (got == "") != (want == "") || !strings.Contains(got, want) {
+			if got := refusedVersions(c, &have, &old).Error(); (got == "") != (want == "") || !strings.Contains(got, want) {
 				t.Errorf("%s: %q, want %q", v, got, want)
 			}
 			if ends := On("cp1", &have).EndsRollback(c, &old, v); ends != (want != "") {

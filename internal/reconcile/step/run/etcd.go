@@ -101,8 +101,8 @@ func (s Step) bootstrapReady(c model.Cluster) error {
 		}
 	}
 	if there <= total/2 {
-		return fmt.Errorf("only %d of %d etcd hosts are available, too few for a quorum; bring back %s", there, total,
-			strings.Join(missing, ", "))
+		return model.Problemf("only %d of %d etcd hosts are available, too few for a quorum", there, total).
+			WithFix("bring back %s", strings.Join(missing, ", "))
 	}
 	return nil
 }

@@ -35,13 +35,13 @@ func (s ConfigureKubelet) About() plan.About {
 // failing returns the error for a kubelet that new settings may have broken. Repairs go on without it. An upgrade does not start, because
 // it would drain nodes whose kubelets are held back.
 func (s ConfigureKubelet) failing(symptom, fix string) error {
-	what := symptom + ", and new settings may be the cause, so no other running kubelet gets them; " + fix +
-		", or correct the cluster file and, if the kubelet does not stay up, restore its files from the backup in " +
-		layout.Kubeadm().Own.Kept + " on the host; then apply again"
+	what := model.Problemf("%s, and new settings may be the cause, so no other running kubelet gets them", symptom).
+		WithFix("%s, or correct the cluster file and, if the kubelet does not stay up, restore its files from the backup in "+
+			"%s on the host; then apply again", fix, layout.Kubeadm().Own.Kept)
 	if s.upgrading {
-		return precond.Operator(what)
+		return plan.OperatorError{Err: what}
 	}
-	return plan.CauseError{Host: s.ID, What: what}
+	return plan.Cause(s.ID, what)
 }
 
 func (s ConfigureKubelet) Need(c model.Cluster) error {
@@ -49,10 +49,10 @@ func (s ConfigureKubelet) Need(c model.Cluster) error {
 	switch err := s.Reach(c); {
 	case err != nil, h.KubeletSettings.Unverified:
 		return err
-	case h.KubeletSettings.Harm != "" && h.KubeletSettings.Repairing:
-		return plan.CauseError{Host: s.ID, What: h.KubeletSettings.Harm}
-	case h.KubeletSettings.Harm != "":
-		return precond.Operator(h.KubeletSettings.Harm)
+	case h.KubeletSettings.Harm.Exists() && h.KubeletSettings.Repairing:
+		return plan.Cause(s.ID, h.KubeletSettings.Harm)
+	case h.KubeletSettings.Harm.Exists():
+		return plan.OperatorError{Err: h.KubeletSettings.Harm}
 	case h.KubeletSettings.Failing && !h.Runs(model.Kubelet):
 		return s.failing("its kubelet is not running", "start it")
 	case h.KubeletSettings.Failing && h.KubeletSettings.Due.IsEmpty():
@@ -82,7 +82,7 @@ func (s ConfigureKubelet) othersServe(c model.Cluster) error {
 			return fmt.Errorf("the other control plane nodes have to work first: %w", plan.Unreached(c, id))
 		default:
 			return plan.CauseError{Host: id, What: "its etcd member or API server is not known to work, so the kubelets of the other " +
-				"control plane nodes keep their settings; run `quorate doctor`"}
+				"control plane nodes keep their settings", Fix: "run `quorate doctor`"}
 		}
 	}
 	return nil
@@ -130,7 +130,7 @@ func SettingsFirst(rule plan.Rule) plan.Rule {
 		}
 		first := have.Hosts[next.ID]
 		settings := first.KubeletSettings
-		proceeds := first.Up() && first.LeftOut == "" && settings.Harm == "" && next.othersServe(have) == nil &&
+		proceeds := first.Up() && first.LeftOut == "" && !settings.Harm.Exists() && next.othersServe(have) == nil &&
 			(settings.Unverified || first.Runs(model.Kubelet) && !(settings.Failing && settings.Due.IsEmpty()))
 		for i, s := range steps {
 			r, is := s.(Step)

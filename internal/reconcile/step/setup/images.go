@@ -48,7 +48,7 @@ func (s Images) About() plan.About {
 
 func (s Images) Need(c model.Cluster) error {
 	if u := s.Want.UnusableImage; u.NeededBy(c.Hosts[s.ID]) && s.Reach(c) == nil {
-		return s.Refuse(c, u.Problem+"; "+u.Fix)
+		return s.Refuse(c, model.Problem{What: u.Problem, Fix: u.Fix})
 	}
 	return cmp.Or(s.Prepared(c), precond.ContainerdRuns(c.Hosts[s.ID]), s.AfterAPI(c))
 }
