@@ -124,10 +124,10 @@ func noControlPlane(g *goal.Goal, id model.HostID, f inspect.Facts) model.Proble
 		len(f.Files[at.CA.Key])+len(f.Files[at.Leaf(pki.APIServer).Cert]) > 0 {
 		return model.Problem{}
 	}
-	return model.Problemf("the file lists it as a control plane node, but it was set up outside quorate and has no trace of a control "+
-		"plane: no API server or API server certificate, no CA key and no etcd data").
-		WithFix("and the API does not list it as a worker. If it was a control plane node, restore its %s first, or remove it "+
-			"from the file and apply, then add it again", at.Dir)
+	return model.Problemf("the file lists it as a control plane node, but it was set up outside quorate and has no trace of a "+
+		"control plane: no API server or API server certificate, no CA key and no etcd data; and the API does not list it as "+
+		"a worker. If it was a control plane node, restore its %s first, or remove it from the file and apply, then add it "+
+		"again", at.Dir)
 }
 
 // hostProblems returns all problems that must be fixed on a machine before it can be set up as this host.
@@ -282,8 +282,8 @@ func wrongMachine(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts
 	}
 	if old, other := o.API.Elsewhere[id]; other && f.Marker == "" {
 		return model.Problemf("the cluster knows %s as the machine at %s, but this is a different machine: remove %s from the file "+
-			"and apply to remove the old one (if that one is permanently gone, run `quorate forget %s`)", id, old, id, id).
-			WithFix("then add it with its new address and apply again")
+			"and apply to remove the old one (if that one is permanently gone, run `quorate forget %s`); then add it with its new "+
+			"address and apply again", id, old, id, id)
 	}
 	return immovable(g, o, id, f)
 }

@@ -66,8 +66,8 @@ func (s Stop) onlyServer(c model.Cluster) error {
 	for _, id := range c.IDs() {
 		if h := c.Hosts[id]; id != s.ID && precond.Stays(h) && h.Up() && h.Via.Is(by) && h.Origin.Found() {
 			return plan.OperatorError{Err: model.Problemf("%s reaches the API only through the address of %s. Point it elsewhere "+
-				"first: if the cluster has no endpoint, add one (controlPlaneEndpoint and loadBalancer in the file)", id, s.ID).
-				WithFix("if that address is the endpoint, move it to another machine")}
+				"first: if the cluster has no endpoint, add one (controlPlaneEndpoint and loadBalancer in the file); if that address "+
+				"is the endpoint, move it to another machine", id, s.ID)}
 		}
 	}
 	return nil

@@ -158,10 +158,9 @@ func (o Host) ExternalWorks(c model.Cluster) error {
 	case n == 0:
 		return nil
 	}
-	return plan.OperatorError{Err: model.Problemf("the endpoint's name must bypass quorate's load balancers, but without them "+
-		"no API server is reachable from %s. Set up the name and the external load balancer (quorate status lists the "+
-		"requirements), or restore loadBalancer.kind, then apply again", strings.Join(lack, ", ")).
-		WithFix("nothing will be changed until then")}
+	return plan.OperatorError{Err: model.Problemf("the endpoint's name must bypass quorate's load balancers, but without them no API "+
+		"server is reachable from %s. Set up the name and the external load balancer (quorate status lists the requirements), "+
+		"or restore loadBalancer.kind, then apply again; nothing will be changed until then", strings.Join(lack, ", "))}
 }
 
 // Repoints reports whether the endpoint's name is to move to or from the node-local load balancer, on a node that uses the name. The
