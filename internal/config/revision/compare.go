@@ -46,16 +46,72 @@ func (s Stored) Compare(file []byte, from Source) Comparison {
 	if keys := c.changedSinceModified(); len(keys) > 0 {
 		return Comparison{c.describe(keys), "it was last modified before that, on " + timestamp(from.Modified)}
 	}
-	reverted := c.neverIncluded()
-	result := Comparison{Reverts: c.describe(reverted)}
+
+	reverted, removed := c.neverIncluded(), c.removedHostsOfOthers()
+	for _, lacking := range [][]string{reverted, c.missedWithHosts(removed)} {
+		if own := c.ownEdits(lacking); len(lacking) > 0 && len(own) > 0 {
+			return Comparison{c.describe(slices.Concat(lacking, removed)),
+				"it lacks those changes, which came from another copy, and has edits of its own (" + c.edits(own) + ")"}
+		}
+	}
+	return Comparison{Reverts: c.describe(slices.Concat(reverted, removed))}
+}
+
+// ownEdits returns the differences that are not among the reverted settings.
+func (c comparer) ownEdits(reverted []string) []string {
 	own := lists.Without(c.stored.differences(c.file), reverted)
 	if !c.appliedBefore() { // a fresh checkout may delete any number of hosts
 		own = slices.DeleteFunc(own, c.file.lacksHostOf)
 	}
-	if len(reverted) > 0 && len(own) > 0 {
-		result.Evidence = "it lacks those changes, which came from another copy, and has edits of its own (" + c.edits(own) + ")"
+	return own
+}
+
+// removedHostsOfOthers returns the keys of the hosts that another copy added, and that the file lacks.
+func (c comparer) removedHostsOfOthers() []string {
+	adopted := c.stored.adopted()
+	return lists.Where(c.stored.differences(c.file), func(key string) bool {
+		name, i := hostOf(key), c.lastChange(key)
+		removesHost := key == "spec.hosts["+name+"]" && c.file[key] == ""
+		if !removesHost || i < 0 {
+			return false
+		}
+
+		r := c.revisions[i]
+		original := r.Before == nil && (len(adopted) == 0 || slices.Contains(adopted, name))
+		return c.otherCopy(r) && !original
+	})
+}
+
+// missedWithHosts returns the changes since this copy was last applied that it lacks, if they include one of the given hosts and nothing
+// shows that the copy was updated. A shared version or deletion does not show that: people correct the version when a downgrade is
+// refused, and delete the same failed host.
+func (c comparer) missedWithHosts(hosts []string) []string {
+	if !c.appliedBefore() {
+		return nil
 	}
-	return result
+
+	state := maps.Clone(c.stored)
+	for _, r := range slices.Backward(c.revisions) {
+		if c.sameFile(r) {
+			break
+		}
+		maps.Copy(state, r.Before)
+	}
+	since := state.differences(c.stored)
+
+	updated := slices.ContainsFunc(since, func(key string) bool {
+		mayCoincide := c.stored[key] == "" || isVersion(key)
+		return c.file[key] == c.stored[key] && !mayCoincide
+	})
+	losesHost := slices.ContainsFunc(hosts, func(key string) bool { return slices.Contains(since, key) })
+	if updated || !losesHost {
+		return nil
+	}
+	return lists.Where(since, func(key string) bool { return c.file[key] == state[key] })
+}
+
+func isVersion(key string) bool {
+	return key == "spec.kubernetes.version" || key == "spec.upgrade.emulate" || strings.HasPrefix(key, "spec.artifacts.versions.")
 }
 
 // changedSinceModified returns the differences that were applied after the file was last modified.
@@ -74,8 +130,7 @@ func (c comparer) changedSinceModified() []string {
 			return false
 		}
 		putBack := c.sameFile(r) && r.User == c.from.User && !c.file.lacksHostOf(key)
-		mayResume := r.Digest == "" && (key == "spec.kubernetes.version" || key == "spec.upgrade.emulate" ||
-			strings.HasPrefix(key, "spec.artifacts.versions."))
+		mayResume := r.Digest == "" && isVersion(key)
 		return c.from.Modified.Before(r.Read) && !putBack && !mayResume
 	})
 }
@@ -96,13 +151,18 @@ func (c comparer) sameFile(r revision) bool {
 
 func (c comparer) appliedBefore() bool { return slices.ContainsFunc(c.revisions, c.sameFile) }
 
+// otherCopy reports whether a revision is known to come from another copy of the file.
+func (c comparer) otherCopy(r revision) bool {
+	samePipeline := r.Path == c.from.Path && r.User == c.from.User && !c.appliedBefore() // each job has a new machine
+	return r.Digest != "" && !c.sameFile(r) && !samePipeline
+}
+
 // neverIncluded looks for an earlier state that the file may be a copy of: only other copies were applied since, and the file has none of
 // their changes. It returns the settings that would return to that state.
 func (c comparer) neverIncluded() (reverted []string) {
 	state := maps.Clone(c.stored)
 	for _, r := range slices.Backward(c.revisions) {
-		samePipeline := r.Path == c.from.Path && r.User == c.from.User && !c.appliedBefore() // each job has a new machine
-		if r.Digest == "" || c.sameFile(r) || samePipeline {
+		if !c.otherCopy(r) {
 			break
 		}
 		if maps.Copy(state, r.Before); r.Before == nil {

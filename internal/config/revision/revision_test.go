@@ -78,6 +78,29 @@ func TestCompare(t *testing.T) {
 	}
 }
 
+func TestSharedEditDoesNotHideARemovedHost(t *testing.T) {
+	for name, c := range map[string]struct{ history, file, want string }{
+		"version corrected":     {"bob: w1;ann: w1 w2;ann: w1 w2 v2", "bob: w1 b v2", "refused"},
+		"same host deleted":     {"bob: w1;ann: w1 w2 w3;ann: w2 w3 w4", "bob: w5", "refused"},
+		"later change is lost":  {"bob:;ann: w2;ann: w2 v2;ann: w2 v2 a", "bob: v2", "refused"},
+		"no edit of its own":    {"bob:;ann: w2;ann: w2 v2", "bob: v2", "noted"},
+		"pulled, host replaced": {"bob:;ann: w2 w3", "bob: w3 w4", "noted"},
+		"applied with the host": {"bob:;ann: w2;bob: w2 b", "bob: w3 b", "noted"},
+		"never applied":         {"ann: w2;ann: w2 v2", "bob: b v2", "noted"},
+		"its own host":          {"bob:;bob: w2;ann: w2 v2", "bob: b v2", ""},
+		"adopted host":          {"ann: w1;ann: w1 v2", "bob: b v2", ""},
+		"pipeline":              {"ci@1:;ci@2: w2", "ci@3: w3", ""},
+	} {
+		got := applied(strings.Split(c.history, ";")...).Compare(parse(c.file, hour(9)))
+
+		refused := got.Evidence != ""
+		noted := strings.Contains(strings.Join(got.Reverts, "\n"), "removes the host")
+		if refused != (c.want == "refused") || noted != (c.want != "") {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
 func TestUpgradeIsOneRevision(t *testing.T) {
 	s := applied("ann:")
 	_, from := parse("ann: v4", hour(2))
