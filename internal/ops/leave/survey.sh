@@ -7,6 +7,11 @@ done
 for f in $AT_SNAPSHOTS $AT_HISTORY_DIR $AT_KEPT $AT_RESTORE $AT_ENCRYPTION $AT_MODULES $AT_SYSCTLS $AT_SYSCTLS_LAST; do
 	[ ! -e "$f" ] || echo "keep $f"
 done
+sed -n 's/^dpkg-divert .* --remove //p' "$AT_STATE/recipes/containerd-2/go-back" 2>/dev/null | while IFS= read -r f; do
+	if [ "$(dpkg-divert --listpackage "$f")" = LOCAL ]; then
+		echo "keep the dpkg diversion of $f, which keeps package updates from patching it (docs/patching.md)"
+	fi
+done
 
 for f in "$AT_UNITS"/*.service; do
 	case $f in

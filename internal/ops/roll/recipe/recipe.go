@@ -77,6 +77,10 @@ func Find(name string) (Recipe, bool) {
 // Notes returns what the reader of a plan should know.
 func (r Recipe) Notes(g *goal.Goal) []string {
 	notes := []string{"to go back, " + r.GoBack}
+	if slices.Contains(r.binaries, "containerd") {
+		notes = append(notes, "package updates will no longer patch containerd: its binaries are diverted with dpkg-divert, and on RPM hosts "+
+			"you must exclude its package; to get updates again, switch to a package of containerd 2 (docs/patching.md)")
+	}
 	if version := g.Artifacts.Versions.Get("containerd"); len(r.binaries) > 0 && release.Unmaintained("containerd", version) {
 		notes = append(notes, release.Advice("containerd", version))
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/shelltest"
 	"quorate.dev/quorate/internal/util/testenv"
@@ -25,5 +26,14 @@ func TestRecipes(t *testing.T) {
 				t.Errorf("%v\n%s", err, out)
 			}
 		})
+	}
+}
+
+func TestNotesMentionDiversions(t *testing.T) {
+	for _, r := range all {
+		notes := strings.Join(r.Notes(&goal.Goal{}), "\n")
+		if strings.Contains(notes, "dpkg-divert") != (r.Name == "containerd-2") {
+			t.Errorf("%s: %s", r.Name, notes)
+		}
 	}
 }

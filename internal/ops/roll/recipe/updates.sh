@@ -1,8 +1,15 @@
+# would_overwrite_containerd reports whether a package could replace one of the three binaries from the recipe containerd-2.
+would_overwrite_containerd() {
+	[ -e "${dir%/*}/containerd-2/go-back" ] || return 1
+	has dpkg-divert || return 0
+	diverted=$(dpkg-divert --list | grep -cE '^local diversion of [^ ]*/(containerd|containerd-shim-runc-v2|ctr) ') || true
+	[ "$diverted" -lt 3 ]
+}
+
 # protected prints the packages that keep their versions, as patterns.
 protected() {
 	printf '%s\n' kubelet kubeadm kubectl 'kubernetes*' 'kube-*' cri-tools etcd 'etcd-*'
-	# An update could overwrite the binaries of the recipe containerd-2.
-	[ ! -e "${dir%/*}/containerd-2/go-back" ] || echo 'containerd*'
+	if would_overwrite_containerd; then echo 'containerd*'; fi
 	# dockershim and older releases of cri-dockerd ask for an API version that a current Docker rejects. An old Docker needs containerd 1.
 	[ $runtime != docker ] || printf '%s\n' 'docker*' 'moby-*' 'containerd*'
 }

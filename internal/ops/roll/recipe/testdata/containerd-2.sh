@@ -25,3 +25,14 @@ has $config hunter2
 exits 0 QUORATE_CHECK=result
 checks 100
 goes_back
+
+# With dpkg, `quorate leave` lists the diversions, and going back keeps an update of the package.
+program bin/dpkg-query
+program bin/dpkg-divert '[ "$1" != --listpackage ] || echo LOCAL'
+exits 0
+env PATH="$ROOT/bin" AT_STATE=var/lib/quorate AT_UNITS=units AT_STOPPED=units AT_PROGRAMS=opt AT_STORE=opt \
+	sh "$(dirname "${cases:?}")/../../../leave/survey.sh" >survey
+has survey "keep the dpkg diversion of $ROOT/usr/bin/containerd,"
+write usr/bin/containerd.distrib patched
+env PATH="$ROOT/bin" sh var/lib/quorate/recipes/containerd-2/go-back
+has usr/bin/containerd patched

@@ -33,3 +33,11 @@ rm run/reboot-required
 exits 1 ALSO=s/1.25.3/1.26.0/; has out 'told to keep'
 write proc/1/cmdline kubelet --container-runtime-endpoint=unix:///var/run/cri-dockerd.sock
 checks 0; has pins containerd.io
+
+# After containerd-2, its package is updated only if all three binaries are diverted.
+write proc/1/cmdline kubelet
+write var/lib/quorate/recipes/containerd-2/go-back
+checks 0; has pins containerd.io
+program bin/dpkg-divert 'for f in ${DIVERTED:-}; do echo "local diversion of /usr/bin/$f to /usr/bin/$f.distrib"; done'
+checks 0 DIVERTED='containerd ctr'; has pins containerd.io
+checks 0 DIVERTED='containerd containerd-shim-runc-v2 ctr'; lacks pins containerd.io
