@@ -42,6 +42,7 @@ pin() {
 essentials() {
 	keys='root|sandbox|config_path|endpoint|username|password|auth|identitytoken|runtime_type|default_runtime_name|BinaryName|(bin|conf)_dir'
 	tr "'" '"' | sed -E 's/^ *//; s/^sandbox_image /sandbox /; s/^bin_dirs = \[(.*)\]/bin_dir = \1/' |
+		sed 's/^systemdcgroup /SystemdCgroup /I; s/^binaryname /BinaryName /I' | # runc's options ignore case
 		grep -E "^($keys) = |^SystemdCgroup = true" | grep -vE '= (""|\[\])?$' | sort -u
 }
 

@@ -8,6 +8,9 @@ write $config 'runtime_type = "io.containerd.runc.v1"'
 checks 1; has out runc.v1
 write $config '[plugins.cri]'
 checks 1; has out 'version 1'
+write $config 'version = 2' 'systemdCgroup = true' 'binaryName = "crun"'
+exits 1 LOSES=systemdCgroup; has out SystemdCgroup
+exits 1 LOSES=binaryName; has out BinaryName
 write $config 'version = 2' '[plugins."io.containerd.grpc.v1.cri".registry.configs."a".auth]' 'password = "hunter2"'
 checks 1 KUBELET=1.22.4; has out 'upgrade Kubernetes first'
 checks 0
