@@ -42,8 +42,12 @@ run_yum() { "$manager" "--exclude=$({ protected; ! stays_at_1 || echo 'container
 count_updates() {
 	if [ "$manager" = apt-get ]; then
 		mkdir -p "$work/lists/partial"
+		# apt needs the previous Release files to notice that a suite such as stable has become another release.
+		for file in /var/lib/apt/lists/*Release /var/lib/apt/lists/*Release.gpg; do
+			if [ -f "$file" ]; then cp -p "$file" "$work/lists"; fi
+		done
 		if ! run_apt update >"$work/out" 2>&1 || grep -q '^W: Failed to fetch' "$work/out"; then
-			die "apt-get update failed; repair or remove the repository: $(grep '^[EW]:' "$work/out")"
+			die "apt-get update failed; repair or remove the repository, or review its change with \`apt update\`: $(grep '^[EW]:' "$work/out")"
 		fi
 		run_apt -s --with-new-pkgs upgrade >"$work/out" || unfinished || die "apt-get cannot upgrade this host; repair its packages first"
 		count=$(grep -c '^Inst ' "$work/out") || true

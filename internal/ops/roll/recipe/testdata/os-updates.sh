@@ -41,3 +41,22 @@ checks 0; has pins containerd.io
 program bin/dpkg-divert 'for f in ${DIVERTED:-}; do echo "local diversion of /usr/bin/$f to /usr/bin/$f.distrib"; done'
 checks 0 DIVERTED='containerd ctr'; has pins containerd.io
 checks 0 DIVERTED='containerd containerd-shim-runc-v2 ctr'; lacks pins containerd.io
+
+# The real apt-get, confined to this root, refuses a suite that has become the next release.
+command -v apt-get >/dev/null || exit 0
+mkdir -p etc/apt/apt.conf.d etc/apt/preferences.d var/lib/apt/lists/partial var/cache/apt/archives/partial
+write apt.conf "Dir \"$ROOT\";" "Dir::State::status \"$ROOT/status\";" 'APT::Sandbox::User "root";'
+write status 'Package: base' 'Status: install ok installed' 'Version: 1' 'Architecture: all'
+write etc/apt/sources.list "deb [trusted=yes] copy:$ROOT/repo ./"
+program bin/apt-get "PATH='$PATH' APT_CONFIG=$ROOT/apt.conf exec apt-get \"\$@\""
+# publish CODENAME VERSION DATE
+publish() {
+	write repo/Packages 'Package: base' "Version: $2" 'Architecture: all' 'Filename: base.deb' 'Size: 1'
+	write repo/Release 'Suite: stable' "Codename: $1" "Date: $(date -Ru -d "$3")" SHA256: \
+		" $(sha256sum <repo/Packages | cut -c -64) $(wc -c <repo/Packages) Packages"
+}
+publish old 2 2023-01-01
+bin/apt-get -qq update
+checks 0; has out 'packages to update: 1'
+publish new 3 2025-01-01
+checks 1; has out Codename
