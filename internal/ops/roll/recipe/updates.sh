@@ -58,11 +58,27 @@ count_updates() {
 	fi
 }
 
+# new_kernels prints the file names of the kernels that were installed since the host booted.
+new_kernels() {
+	booted=$(sed -n 's/^btime //p' /proc/stat)
+	find /boot/ -maxdepth 1 -name 'vmlinu*' -type f -newerct "@$booted" -printf '%f\n' 2>/dev/null || true
+}
+
+has_initramfs() { [ -s "/boot/initrd.img-$1" ] || [ -s "/boot/initramfs-$1.img" ]; }
+
+# require_initramfs fails if a new kernel lacks one. rpm only warns if the scriptlet that builds it fails.
+require_initramfs() {
+	has_initramfs "$(uname -r)" || return 0 # the host needs none, or keeps it elsewhere
+	for kernel in $(new_kernels | sed -n 's/^vmlinu.-//p'); do
+		has_initramfs "$kernel" ||
+			die "the kernel $kernel has no initramfs and may not boot; check the free space in /boot, and reinstall that kernel's package"
+	done
+}
+
 needs_reboot() {
 	[ ! -e /run/reboot-required ] || return 0
 	# Debian and minimal installations do not create that file.
-	booted=$(sed -n 's/^btime //p' /proc/stat)
-	[ -z "$(find /boot/ -maxdepth 1 -name 'vmlinu*' -type f -newerct "@$booted" 2>/dev/null)" ] || return 0
+	[ -z "$(new_kernels)" ] || return 0
 	has needs-restarting && needs-restarting -r 2>&1 | grep -q 'Reboot is required'
 }
 
@@ -90,6 +106,7 @@ change() {
 		run_yum -y upgrade
 	fi
 	[ "$pinned" = "$(installed | only_protected)" ] || die "$manager changed a package that it was told to keep; they were:" $pinned
+	require_initramfs
 	if needs_reboot || installed | comm -13 "$dir/before" - | grep -qE '^(libc6|glibc|systemd|dbus|libssl[^ ]*|openssl-libs) '; then
 		want_reboot
 	fi

@@ -42,6 +42,16 @@ program bin/dpkg-divert 'for f in ${DIVERTED:-}; do echo "local diversion of /us
 checks 0 DIVERTED='containerd ctr'; has pins containerd.io
 checks 0 DIVERTED='containerd containerd-shim-runc-v2 ctr'; lacks pins containerd.io
 
+# A new kernel needs an initramfs if the running one has one.
+for image in initrd.img-VERSION initramfs-VERSION.img; do
+	rm -f boot/init* run/reboot-required
+	write "boot/$(echo $image | sed s/VERSION/old/)" image
+	exits 1 KERNEL=old; has out 'the kernel new has no initramfs'
+	[ ! -e run/reboot-required ] || fail "it asks to boot that kernel"
+	write "boot/$(echo $image | sed s/VERSION/new/)" image
+	exits 0 KERNEL=old
+done
+
 # The real apt-get, confined to this root, refuses a suite that has become the next release.
 command -v apt-get >/dev/null || exit 0
 mkdir -p etc/apt/apt.conf.d etc/apt/preferences.d var/lib/apt/lists/partial var/cache/apt/archives/partial
