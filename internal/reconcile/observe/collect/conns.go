@@ -17,6 +17,9 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 )
 
+// renewAfter is the age at which clients get new certificates. A client that was handed out just before still works for half a day.
+const renewAfter = 12 * time.Hour
+
 // conns caches one etcd and one API client per host, so that repeated observations need no new handshake. They use one in-memory
 // certificate of each kind, valid for a day. Clients dial on first use, so the mutex is held only briefly.
 type conns struct {
@@ -26,10 +29,14 @@ type conns struct {
 	apis map[string]*kubeapi.Client
 	tls  *tls.Config         // for etcd, created on first use
 	cred kubeapi.Credentials // for API servers, created on first use
+
+	renewAt time.Time
 }
 
 func (c *conns) begin(shared *pki.Shared) {
-	if id := shared.Digest(); c.of != id {
+	now := time.Now().Round(0) // certificates expire by the wall clock, which also advances while this machine sleeps
+	if id := shared.Digest(); c.of != id || now.After(c.renewAt) {
+		c.renewAt = now.Add(renewAfter)
 		c.of, c.etcs, c.apis, c.tls, c.cred = id, map[string]*etcd.Client{}, map[string]*kubeapi.Client{}, nil, kubeapi.Credentials{}
 	}
 }
