@@ -84,6 +84,7 @@ func run(ctx context.Context, ob *observe.Observation, to release.Target, from S
 	l.systems()
 	l.settings()
 	l.hostSettings()
+	l.configFiles(ctx)
 	l.prerequisites()
 	l.warnIfFailed("runtimes", l.runtimes(ctx))
 	l.proxyImages(ctx)
