@@ -176,7 +176,7 @@ func (j judge) failures(n *node, r *Result) {
 	for _, q := range failed {
 		what := describe(q)
 		usesDNSPods := q.kind == toService || q.kind == toDNS
-		switch policy := j.policyFor(q); {
+		switch policy := j.policyFor(n, q); {
 		case n.pod == nil && q.kind != toPeer && q.endpoint == nil && q.failure == "network is unreachable":
 			r.Skipped = lists.Add(r.Skipped, "Services, because the host itself has no route to them")
 		case usesDNSPods && !j.dnsScheduled():
@@ -213,22 +213,19 @@ func (j judge) dnsScheduled() bool {
 }
 
 // policyFor names a policy that may block a request. Sources and peers are chosen so that no NetworkPolicy restricts them.
-func (j judge) policyFor(q request) (name string) {
+func (j judge) policyFor(n *node, q request) (name string) {
 	if q.kind == toService || q.kind == toDNS && (q.endpoint != nil || j.isService(q.to.Addr())) {
 		for _, p := range j.dnsPods() {
 			name = cmp.Or(name, j.restriction(p, networking.PolicyTypeIngress))
 		}
 	}
-	if j.pluginPolicies != "" {
-		name = cmp.Or(name, "a policy in "+j.pluginPolicies)
-	}
-	return name
+	return cmp.Or(name, j.pluginPolicyFor(n, q))
 }
 
 // peersFault reports whether a request failed because of its destination: no node reaches that peer, while the sender has working
 // connections.
 func (j judge) peersFault(n *node, q request) bool {
-	if q.peer == nil || j.pluginPolicies != "" {
+	if q.peer == nil || j.pluginPolicyFor(n, q) != "" {
 		return false
 	}
 	works := false

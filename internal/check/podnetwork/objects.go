@@ -26,8 +26,8 @@ type objects struct {
 	policies []networking.NetworkPolicy
 	// endpointSlices includes the slices of the kubernetes Service and of cluster DNS.
 	endpointSlices []discovery.EndpointSlice
-	// pluginPolicies is a kind of policy that exists in the cluster and that only the network plugin can evaluate.
-	pluginPolicies string
+	// pluginPolicies are the policies that only the network plugin can evaluate.
+	pluginPolicies []pluginPolicy
 	sandboxErrors  []corev1.Event // events of pods that are still waiting for an address
 	hadUpstream    bool           // cluster DNS is known to have received responses from an upstream server
 }
@@ -46,20 +46,6 @@ func read(ctx context.Context, get kubeapi.Getter) (*objects, error) {
 func list[T any](ctx context.Context, get kubeapi.Getter, collection string, into *[]T) (err error) {
 	*into, err = kubeapi.List[T](ctx, get, collection, nil, nil)
 	return err
-}
-
-// pluginPolicies returns a kind of plugin-specific policy that exists in the cluster, or "". It is only needed after a request has
-// failed. If policies cannot be listed, the failure stands.
-func pluginPolicies(ctx context.Context, get kubeapi.Getter) string {
-	for _, kind := range []string{"crd.projectcalico.org/v1/globalnetworkpolicies", "crd.projectcalico.org/v1/networkpolicies",
-		"cilium.io/v2/ciliumclusterwidenetworkpolicies", "cilium.io/v2/ciliumnetworkpolicies",
-		"policy.networking.k8s.io/v1alpha1/adminnetworkpolicies", "policy.networking.k8s.io/v1alpha1/baselineadminnetworkpolicies"} {
-		var all []struct{}
-		if list(ctx, get, "/apis/"+kind, &all) == nil && len(all) > 0 {
-			return kind
-		}
-	}
-	return ""
 }
 
 // readSandboxErrors reads the events that explain why pods get no sandbox, which running pods cannot reveal.
