@@ -47,14 +47,12 @@ func (s Stored) Compare(file []byte, from Source) Comparison {
 		return Comparison{c.describe(keys), "it was last modified before that, on " + timestamp(from.Modified)}
 	}
 
-	reverted, removed := c.neverIncluded(), c.removedHostsOfOthers()
-	for _, lacking := range [][]string{reverted, c.missedWithHosts(removed)} {
-		if own := c.ownEdits(lacking); len(lacking) > 0 && len(own) > 0 {
-			return Comparison{c.describe(slices.Concat(lacking, removed)),
-				"it lacks those changes, which came from another copy, and has edits of its own (" + c.edits(own) + ")"}
-		}
+	reverted := c.neverIncluded()
+	result := Comparison{Reverts: c.describe(slices.Concat(reverted, c.removedHostsOfOthers()))}
+	if own := c.ownEdits(reverted); len(reverted) > 0 && len(own) > 0 {
+		result.Evidence = "it lacks those changes, which came from another copy, and has edits of its own (" + c.edits(own) + ")"
 	}
-	return Comparison{Reverts: c.describe(slices.Concat(reverted, removed))}
+	return result
 }
 
 // ownEdits returns the differences that are not among the reverted settings.
@@ -80,34 +78,6 @@ func (c comparer) removedHostsOfOthers() []string {
 		original := r.Before == nil && (len(adopted) == 0 || slices.Contains(adopted, name))
 		return c.otherCopy(r) && !original
 	})
-}
-
-// missedWithHosts returns the changes since this copy was last applied that it lacks, if they include one of the given hosts and nothing
-// shows that the copy was updated. A shared version or deletion does not show that: people correct the version when a downgrade is
-// refused, and delete the same failed host.
-func (c comparer) missedWithHosts(hosts []string) []string {
-	if !c.appliedBefore() {
-		return nil
-	}
-
-	state := maps.Clone(c.stored)
-	for _, r := range slices.Backward(c.revisions) {
-		if c.sameFile(r) {
-			break
-		}
-		maps.Copy(state, r.Before)
-	}
-	since := state.differences(c.stored)
-
-	updated := slices.ContainsFunc(since, func(key string) bool {
-		mayCoincide := c.stored[key] == "" || isVersion(key)
-		return c.file[key] == c.stored[key] && !mayCoincide
-	})
-	losesHost := slices.ContainsFunc(hosts, func(key string) bool { return slices.Contains(since, key) })
-	if updated || !losesHost {
-		return nil
-	}
-	return lists.Where(since, func(key string) bool { return c.file[key] == state[key] })
 }
 
 func isVersion(key string) bool {

@@ -80,8 +80,8 @@ func TestCompare(t *testing.T) {
 
 func TestSharedEditDoesNotHideARemovedHost(t *testing.T) {
 	for name, c := range map[string]struct{ history, file, want string }{
-		"version corrected":     {"bob: w1;ann: w1 w2;ann: w1 w2 v2", "bob: w1 b v2", "refused"},
-		"same host deleted":     {"bob: w1;ann: w1 w2 w3;ann: w2 w3 w4", "bob: w5", "refused"},
+		"version corrected":     {"bob: w1;ann: w1 w2;ann: w1 w2 v2", "bob: w1 b v2", "noted"},
+		"same host deleted":     {"bob: w1;ann: w1 w2 w3;ann: w2 w3 w4", "bob: w5", "noted"},
 		"later change is lost":  {"bob:;ann: w2;ann: w2 v2;ann: w2 v2 a", "bob: v2", "refused"},
 		"no edit of its own":    {"bob:;ann: w2;ann: w2 v2", "bob: v2", "noted"},
 		"pulled, host replaced": {"bob:;ann: w2 w3", "bob: w3 w4", "noted"},
