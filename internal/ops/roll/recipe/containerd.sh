@@ -65,8 +65,10 @@ keep_configuration() {
 
 install_binary() {
 	to=${binary%/*}/$1
-	# An update of the package leaves a newer binary than the backup beside a diverted one.
-	if has dpkg-divert; then to_go_back "if [ -e $to.distrib ]; then mv -f $to.distrib $to; fi"; fi
+	# An update of the package leaves a newer binary than the backup beside a diverted one. It is preferred as long as it is 1.x.
+	if has dpkg-divert; then
+		to_go_back "if [ -e $to.distrib ] && $binary.distrib --version | grep -qE ' v?1[.]'; then mv -f $to.distrib $to; fi"
+	fi
 	back_up "$to"
 	if has dpkg-divert && dpkg-query -S "$to" >/dev/null 2>&1; then # an update of the package must not overwrite it
 		no_rename=$(dpkg-divert --help | grep -o -m 1 -e --no-rename) || true

@@ -46,7 +46,9 @@ count_updates() {
 		for file in /var/lib/apt/lists/*Release /var/lib/apt/lists/*Release.gpg; do
 			if [ -f "$file" ]; then cp -p "$file" "$work/lists"; fi
 		done
-		if ! run_apt update >"$work/out" 2>&1 || grep -q '^W: Failed to fetch' "$work/out"; then
+		allow=Acquire::AllowReleaseInfoChange # everything but another codename
+		if ! run_apt -o $allow::Origin=true -o $allow::Label=true -o $allow::Suite=true update >"$work/out" 2>&1 ||
+			grep -q '^W: Failed to fetch' "$work/out"; then
 			die "apt-get update failed; repair or remove the repository, or review its change with \`apt update\`: $(grep '^[EW]:' "$work/out")"
 		fi
 		run_apt -s --with-new-pkgs upgrade >"$work/out" || unfinished || die "apt-get cannot upgrade this host; repair its packages first"

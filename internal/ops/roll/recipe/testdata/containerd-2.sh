@@ -36,6 +36,10 @@ exits 0
 env PATH="$ROOT/bin" AT_STATE=var/lib/quorate AT_UNITS=units AT_STOPPED=units AT_PROGRAMS=opt AT_STORE=opt \
 	sh "$(dirname "${cases:?}")/../../../leave/survey.sh" >survey
 has survey "keep the dpkg diversion of $ROOT/usr/bin/containerd,"
-write usr/bin/containerd.distrib patched
+program usr/bin/containerd.distrib 'echo containerd 2.1.0 patched'
+env PATH="$ROOT/bin" sh var/lib/quorate/recipes/containerd-2/go-back
+lacks usr/bin/containerd patched
+exits 0
+program usr/bin/containerd.distrib 'echo containerd 1.7.29 patched'
 env PATH="$ROOT/bin" sh var/lib/quorate/recipes/containerd-2/go-back
 has usr/bin/containerd patched
