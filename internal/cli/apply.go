@@ -104,7 +104,7 @@ Exit codes: 0 nothing is left to do, 1 failed or waiting for unreachable hosts, 
 	ignoreFlag(cmd, &op.IgnoreHostChecks)
 	ignoreUpgradeFlag(cmd, &op.IgnoreUpgradeChecks)
 	revertFlag(cmd, &op.AcceptRevert)
-	gateFlags(cmd, &op.Gate, "upgraded host")
+	gateFlags(cmd, &op, "upgraded host")
 	eventFlags(cmd, "(the plan, then one event per line)")
 	return cmd
 }

@@ -8,18 +8,33 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"quorate.dev/quorate/internal/check/baseline"
+	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/ops/gate"
 )
 
-// gateFlags adds the flags for the operator's check and the pause. what names the hosts that they apply to.
-func gateFlags(cmd *cobra.Command, g *gate.Gate, what string) {
-	f := cmd.Flags()
+// gateFlags adds lossFlags, and the flags for the operator's check and the pause. what names the hosts that those two apply to.
+func gateFlags(cmd *cobra.Command, op *apply.Operation, what string) {
+	lossFlags(cmd, op)
+	f, g := cmd.Flags(), &op.Gate
 	f.StringVar(&g.Command, "check", "", "a shell command that must succeed on this machine after each "+what+
 		"; it gets QUORATE_HOST, QUORATE_NODE and KUBECONFIG")
 	f.DurationVar(&g.Timeout, "check-timeout", gate.Timeout, "how long --check is retried for each host")
 	f.BoolVar(&g.PauseAfterFirst, "pause-after-first", false, "ask before continuing after the first "+what+"; without a terminal, stop there")
-	for _, name := range []string{"check", "check-timeout", "pause-after-first"} {
-		f.Lookup(name).Annotations = map[string][]string{repeated: nil}
+	markRepeated(cmd, "check", "check-timeout", "pause-after-first")
+}
+
+// lossFlags adds the flags for the comparison with what worked before each stage.
+func lossFlags(cmd *cobra.Command, op *apply.Operation) {
+	f := cmd.Flags()
+	f.DurationVar(&op.ReadyTimeout, "ready-timeout", baseline.Timeout, "how long to wait after each host for what worked before")
+	f.StringSliceVar(&op.AcceptLoss, "accept-loss", nil, "continue even if these stop working, such as deployment/shop/cart, or all")
+	markRepeated(cmd, "ready-timeout", "accept-loss")
+}
+
+func markRepeated(cmd *cobra.Command, flags ...string) {
+	for _, name := range flags {
+		cmd.Flags().Lookup(name).Annotations = map[string][]string{repeated: nil}
 	}
 }
 

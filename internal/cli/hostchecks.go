@@ -28,7 +28,7 @@ Exits with 0 if it finds nothing, otherwise with 1.`,
 }
 
 // runningHostChecks are the values of --ignore-host-checks that concern the cluster's existing hosts.
-const runningHostChecks = "pod-network, checkpoint, disk, files, runtime, swap, cgroup-driver, force-new-cluster, or all"
+const runningHostChecks = "pod-network, certificates, checkpoint, disk, files, runtime, swap, cgroup-driver, force-new-cluster, or all"
 
 func ignoreFlag(cmd *cobra.Command, into *[]string) {
 	cmd.Flags().StringSliceVar(into, "ignore-host-checks", nil, "proceed even if these checks fail: any that quorate doctor hosts "+

@@ -11,8 +11,8 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/reconcile/engine"
-	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -54,12 +54,12 @@ moves its work elsewhere first.`,
 			if err != nil {
 				return err
 			}
-			fatal, warnings := lossOf(ob, ids)
-			for _, l := range warnings {
-				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", l)
+			c := s.operation(apply.Operation{AcceptOutage: outage}).ReviewReset(cmd.Context(), ob, ids)
+			if err := c.Refusal(); err != nil {
+				return err
 			}
-			if fatal && !outage {
-				return fmt.Errorf("%w: the cluster would stop; to proceed, pass --accept-outage", errRefused)
+			for _, text := range slices.Concat(c.Plan().Stages[0].Reasons, c.Plan().Notes) {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", text)
 			}
 		}
 		if !yes {
@@ -138,32 +138,6 @@ func withoutUnmanagedEtcd(file *spec.Cluster, ids []model.HostID, explicit bool)
 		}
 	}
 	return lists.Without(ids, unmanagedEtcdHosts(file)), nil
-}
-
-// lossOf describes how resetting the given hosts would affect the rest of the cluster.
-func lossOf(ob *observe.Observation, ids []model.HostID) (fatal bool, warnings []string) {
-	before := ob.Have.Health()
-	after := ob.Have.Clone()
-	members := lists.Where(ids, func(id model.HostID) bool { return ob.Have.Hosts[id].Etcd.Member.Is(model.Voter) })
-	for _, id := range ids {
-		after.Edit(id, func(h *model.Host) { h.Reached = model.Unknown[bool]("reset") })
-	}
-	health := after.Health()
-	if before.Etcd && !health.Etcd {
-		warnings = append(warnings, "etcd would lose quorum")
-	}
-	if before.API && !health.API {
-		warnings = append(warnings, "no API server would respond")
-	}
-	for _, id := range lists.Without(health.Stranded, slices.Concat(before.Stranded, ids)) {
-		warnings = append(warnings, fmt.Sprintf("%s could not reach any API server", id))
-	}
-	fatal = len(warnings) > 0
-	if len(members) > 0 && !fatal {
-		warnings = append(warnings, fmt.Sprintf("%s would remain on etcd's member list as a dead member; to avoid that, remove it "+
-			"from the file and run `quorate apply` instead", model.Join(members, ", ")))
-	}
-	return fatal, warnings
 }
 
 // typed asks a question that the user must answer by typing name.

@@ -53,7 +53,7 @@ With --dry-run, it exits with 2 if there is something to do. This command is exp
 	f.BoolVar(&o.AcceptOutage, "accept-outage", false, "allow stages that interrupt the API, etcd, or pods that no other node can run")
 	f.StringSliceVar(&o.IgnoreHostChecks, "ignore-host-checks", nil, "continue even if these checks fail: "+runningHostChecks)
 	f.VisitAll(func(flag *pflag.Flag) { flag.Annotations = map[string][]string{repeated: nil} })
-	gateFlags(cmd, &o.Gate, "host")
+	gateFlags(cmd, &o.Operation.Operation, "host")
 	f.BoolVar(&o.Retry, "retry", false, "run a script again where it failed or was cut short, and accept a changed one")
 	f.BoolVar(&o.abandon, "abandon", false, "end an unfinished roll; its nodes stay as they are")
 	f.BoolVar(&o.print, "print", false, "only print the recipe")

@@ -44,6 +44,7 @@ run the command again.`,
 		cmd.Flags().BoolVar(&now, "now", false, "drop the old key immediately, even though its tokens may still be in use")
 	}
 	ignoreFlag(cmd, &op.IgnoreHostChecks)
+	lossFlags(cmd, &op)
 	eventFlags(cmd, "(the plan, then one event per line)")
 	return cmd
 }

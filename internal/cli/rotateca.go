@@ -59,6 +59,7 @@ run, and also works after they have expired.`,
 	cmd.MarkFlagsMutuallyExclusive("now", "rollback", "extend")
 	cmd.MarkFlagsMutuallyExclusive("skip-pods", "extend")
 	ignoreFlag(cmd, &op.IgnoreHostChecks)
+	lossFlags(cmd, &op)
 	eventFlags(cmd, "(the plan, then one event per line)")
 	return cmd
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/artifact"
+	"quorate.dev/quorate/internal/check/baseline"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/apply"
@@ -63,8 +64,10 @@ func explain(cmd *cobra.Command, err error) userError {
 		e.next = again + " to continue"
 	case errors.As(err, new(roll.StoppedError)):
 		e.next = "fix the cause, then run " + again + "; or end the roll with " + command(cmd, "roll --abandon")
+	case errors.As(err, new(baseline.LostError)) && cmd.Name() != "apply": // repeating a rotation could begin its next phase
+		e.next = "fix the cause, then finish this phase with " + command(cmd, "apply") + "; " + command(cmd, "status") + " shows what remains"
 	case errors.As(err, new(engine.FailedError)), errors.As(err, new(failedStepError)), errors.As(err, new(apply.PodNetworkError)),
-		errors.As(err, new(gate.CheckError)):
+		errors.As(err, new(gate.CheckError)), errors.As(err, new(baseline.LostError)):
 		e.next = "fix the cause, then run " + again + "; completed steps are skipped"
 	case errors.As(err, new(engine.NotApprovedError)):
 		e.next = command(cmd, "plan") + ", then " + command(cmd, "apply")

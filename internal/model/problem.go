@@ -17,10 +17,12 @@ const (
 	ClockCheck     = "clock"
 	DropInCheck    = "drop-in"
 	EtcdCheck      = "etcd"
+	FilesCheck     = "files"
 	ManifestCheck  = "manifest"
 	MovedCheck     = "moved"
 	NodeFilesCheck = "node-files"
 	SwapCheck      = "swap"
+	WebhookCheck   = "webhook"
 
 	// ConflictCheck marks a problem that repeats Cluster.Conflict.
 	ConflictCheck = "conflict"

@@ -278,9 +278,11 @@ func testAdoptNewEndpoint(t *testing.T, c *cluster) {
 
 	c.on(t, "w1", `nft "table ip hostport { chain out { type nat hook output priority -150; ip daddr 127.0.0.1 tcp dport 8443 redirect to 10250; }; }"`)
 	r := c.begin(t)
-	c.awaitScript(t, "cp1's kubelet has moved", "cp1", `grep api.example.com /etc/kubernetes/kubelet.conf`)
+	r.reachesStep(t, "point-kubelet", "w1")
 	c.awaitScript(t, "w1's load balancer runs", "w1", `systemctl is-active quorate-lb && sleep 10`)
 	c.on(t, "w1", `grep -F "$1" /etc/kubernetes/kubelet.conf && nft delete table ip hostport`, old)
 	r.asPlanned(t)
-	c.on(t, "w1", `grep api.example.com /etc/kubernetes/kubelet.conf`)
+	for _, h := range []string{"cp1", "w1"} {
+		c.on(t, h, `grep api.example.com /etc/kubernetes/kubelet.conf`)
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"quorate.dev/quorate/internal/check/baseline"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/plain"
@@ -31,7 +32,9 @@ func lastSeen(e corev1.Event) time.Time {
 // recentWarnings returns the newest Warning event for each reason. They point to faults that no check is written for.
 func recentWarnings(ctx context.Context, get kubeapi.Getter, now time.Time) ([]string, error) {
 	events, err := kubeapi.List(ctx, get, "/api/v1/events", map[string]string{"fieldSelector": "type=Warning"},
-		func(e corev1.Event) bool { return now.Sub(lastSeen(e)) < eventWindow })
+		func(e corev1.Event) bool {
+			return now.Sub(lastSeen(e)) < eventWindow && !strings.HasPrefix(e.InvolvedObject.Name, baseline.TestName)
+		})
 	slices.SortStableFunc(events, func(a, b corev1.Event) int { return lastSeen(b).Compare(lastSeen(a)) })
 	var lines []string
 	shown := map[string]bool{}

@@ -27,13 +27,6 @@ type API interface {
 	DryRunCreate(ctx context.Context, collection, object string) ([]byte, error)
 }
 
-// deletes has the kinds of step that delete pods on their node, and rely on a controller to replace them.
-var deletes = map[string]func(*corev1.Pod) bool{
-	"drain":           kubeapi.Movable,
-	"restart-proxy":   kubeProxyPod,
-	"configure-proxy": kubeProxyPod,
-}
-
 func kubeProxyPod(p *corev1.Pod) bool { return p.Labels["k8s-app"] == "kube-proxy" }
 
 // alwaysDenied matches the denials of a pod's copy that its replacement would get too. A quota has room again after the eviction, and a
@@ -41,11 +34,11 @@ func kubeProxyPod(p *corev1.Pod) bool { return p.Labels["k8s-app"] == "kube-prox
 var alwaysDenied = regexp.MustCompile(`violates PodSecurity|error looking up service account|no PriorityClass with name|failed quota`)
 
 // AssessEvictions makes an outage of each stage that deletes pods which would not be replaced. It blocks nothing, because the plan may be
-// the repair.
-func (s *Seen) AssessEvictions(ctx context.Context, p *plan.Plan, connect func() (API, error)) {
+// the repair. It returns the controllers of those pods.
+func (s *Seen) AssessEvictions(ctx context.Context, p *plan.Plan, connect func() (API, error)) (notReplaced []types.UID) {
 	deleting := func(st plan.Stage) []plan.About {
 		return lists.Where(lists.Map(st.Steps, plan.Step.About), func(a plan.About) bool {
-			return deletes[a.Kind] != nil && !s.API.Nodes[a.Host].Silent // the pods of a lost node are already out of service
+			return (a.Drains || a.DeletesProxyPod) && !s.API.Nodes[a.Host].Silent // the pods of a lost node are already out of service
 		})
 	}
 	var steps []plan.About
@@ -53,7 +46,7 @@ func (s *Seen) AssessEvictions(ctx context.Context, p *plan.Plan, connect func()
 		steps = append(steps, deleting(st)...)
 	}
 	if len(steps) == 0 || len(p.Have.Serving()) == 0 {
-		return
+		return nil
 	}
 	pods, rejected, err := s.tryReplacements(ctx, connect, steps)
 	if err != nil {
@@ -64,12 +57,13 @@ func (s *Seen) AssessEvictions(ctx context.Context, p *plan.Plan, connect func()
 		for _, step := range deleting(*st) {
 			var lost lists.Groups[string, string]
 			forAll := s.noController(*p, i)
-			if step.Kind == "drain" {
+			if step.Drains {
 				forAll = cmp.Or(forAll, s.noWorker(plan.Plan{Have: p.Have, Stages: p.Stages[:i+1]}, st.After))
 			}
 			for _, pod := range lists.Where(pods, func(pod corev1.Pod) bool { return deletedBy(step, pod) }) {
 				if why := cmp.Or(rejected[owner(pod)], forAll); why != "" {
 					lost.Add(why, pod.Namespace+"/"+pod.Name)
+					notReplaced = lists.Add(notReplaced, owner(pod))
 				}
 			}
 			for why, names := range lost.All() {
@@ -78,10 +72,12 @@ func (s *Seen) AssessEvictions(ctx context.Context, p *plan.Plan, connect func()
 			}
 		}
 	}
+	return notReplaced
 }
 
 func deletedBy(step plan.About, p corev1.Pod) bool {
-	return p.Spec.NodeName == string(step.Host) && p.DeletionTimestamp == nil && owner(p) != "" && deletes[step.Kind](&p)
+	selected := (step.Drains && kubeapi.Movable(&p)) || (step.DeletesProxyPod && kubeProxyPod(&p))
+	return selected && p.Spec.NodeName == string(step.Host) && p.DeletionTimestamp == nil && owner(p) != ""
 }
 
 func owner(p corev1.Pod) types.UID {

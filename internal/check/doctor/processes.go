@@ -77,8 +77,13 @@ func (s *Seen) withoutCRI(id model.HostID) []fault {
 	}
 	unit, adopted := s.Goal.LayoutOn(id).Unit(model.Containerd), s.Goal.Host(id).Services[model.Containerd].IsAdopted()
 	restart := "run `systemctl restart " + unit + "`"
-	f := fault{fix: runApply, noPods: adopted && absent, inRuntime: config == "",
-		fails: func(p planned) bool { return adopted && (absent && p.needsRuntime() || p.starts(model.Containerd)) }}
+	f := fault{fix: runApply, byApply: !adopted && config != "", noPods: adopted && absent, inRuntime: config == "",
+		fails: func(p planned) bool {
+			if !adopted { // apply restores its configuration
+				return p.Reboots
+			}
+			return (absent && p.needsRuntime()) || p.starts(model.Containerd)
+		}}
 	if adopted {
 		f.fix = s.enableCRI(id, config) + ", and then " + restart
 	}
@@ -156,13 +161,14 @@ func (s *Seen) kubeletVersions(found say) {
 }
 
 // replacedBinaries reports the processes that would have another version after a restart.
-func (s *Seen) replacedBinaries(found say) {
+func (s *Seen) replacedBinaries(found record) {
 	for _, id := range s.LoggedIn() {
 		for _, v := range compared {
 			var binary, runs, installed string
 			if _, err := fmt.Sscan(s.process(id, "binary "+v.String()), &binary, &runs, &installed); err != nil || runs == installed {
 				continue
 			}
+			report := found.manual
 			have, fix := s.Have.Hosts[id], "run `systemctl restart "+s.Goal.LayoutOn(id).Unit(v)+"`"
 			switch {
 			case s.Goal.Host(id).Services[v].IsAdopted() && installed == "none":
@@ -171,11 +177,12 @@ func (s *Seen) replacedBinaries(found say) {
 				fix = "install " + runs + " again, and hold its package; or, if the change is intended, " + fix
 			case !model.Same(have.Binaries, s.Goal.Want.Hosts[id].Binaries) || have.Components[v].Disk.Is(service.OtherBinary):
 				fix = runApply
+				report = found.byApply
 			}
 			if installed == "none" {
 				installed = "missing or empty"
 			}
-			found(id, fix, "%s %s is running, but %s is %s", v, runs, binary, installed)
+			report(id, fix, "%s %s is running, but %s is %s", v, runs, binary, installed)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -19,6 +18,7 @@ import (
 var hostFaults = map[string]func(*Seen, model.HostID) []fault{
 	"disk": (*Seen).fullDisks, "runtime": (*Seen).unusableRuntime, "swap": (*Seen).anySwap, "cgroup-driver": (*Seen).cgroupDriver,
 	"files": (*Seen).kubeletFlags, "checkpoint": (*Seen).damagedCheckpoints, "force-new-cluster": (*Seen).forcesNewCluster,
+	"certificates": (*Seen).expiredCertificates,
 }
 
 // planned is a step, with the state of its host.
@@ -53,7 +53,7 @@ func (p planned) starts(v model.Component) bool {
 func (p planned) restarts(v model.Component) bool { return p.starts(v) && p.before.Runs(v) }
 
 func (p planned) needsRuntime() bool {
-	return p.Kind == "images" || p.Kind == "drain" || p.starts(model.Kubelet) || p.anyPod(p.starts)
+	return p.Kind == "images" || p.Drains || p.starts(model.Kubelet) || p.anyPod(p.starts)
 }
 
 // anyPod reports whether so holds for a component that is a static pod.
@@ -99,9 +99,10 @@ func (p planned) writes(at layout.Layout) (dirs []string) {
 // which have the preflight checks, and hosts that are being removed, because that may be the repair.
 func Examine(ctx context.Context, ob *observe.Observation, hosts map[model.HostID]host.Host, p plan.Plan) *Seen {
 	changed, drains := map[model.HostID]bool{}, false
+	reboots := p.Any(func(s plan.Step, _ model.Cluster) bool { return s.About().Reboots })
 	for _, st := range p.Stages {
 		for _, about := range lists.Map(st.Steps, plan.Step.About) {
-			changed[about.Host], drains = true, drains || about.Kind == "drain"
+			changed[about.Host], drains = true, drains || about.Drains
 		}
 	}
 	ids := lists.Where(ob.LoggedIn(), func(id model.HostID) bool {
@@ -113,7 +114,7 @@ func Examine(ctx context.Context, ob *observe.Observation, hosts map[model.HostI
 		script := host.Script{What: "check disks and the runtime",
 			Text: ob.Goal.LayoutOn(id).Script(faultsText + checkpointText + forceNewText + "frame_end\n")}
 		adopted := ob.Have.Hosts[id].Origin.Found() || ob.Goal.Host(id).Services[model.Containerd].IsAdopted()
-		if replies[i], errs[i] = host.Inspect(ctx, hosts[id], script); errs[i] == nil && adopted {
+		if replies[i], errs[i] = host.Inspect(ctx, hosts[id], script); errs[i] == nil && (adopted || reboots) {
 			running[i], errs[i] = s.queryProcesses(ctx, hosts[id], id)
 		}
 	})
@@ -167,7 +168,8 @@ func (s *Seen) failingSteps(p plan.Plan, ignored []string) (refused, warned []pl
 				continue
 			}
 
-			err := fmt.Errorf("%s; %s (apply, roll and rotate skip this check with --ignore-host-checks %s)", f.problem, f.fix, f.check)
+			err := model.Problem{Check: f.check, What: f.problem,
+				Fix: f.fix + " (apply, roll and rotate skip this check with --ignore-host-checks " + f.check + ")"}
 			repair, mayRepair := lists.Find(steps, func(step planned) bool { return step.MayRepair })
 			switch {
 			case !mayRepair || f.losesData:

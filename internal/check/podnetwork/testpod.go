@@ -30,27 +30,33 @@ var testLabels = map[string]string{testLabel: "true"}
 // IsTestPod reports whether p was created by Verify.
 func IsTestPod(p corev1.Pod) bool { return p.Labels[testLabel] != "" }
 
-// testPod returns a pod that passes the restricted Pod Security Standard and tolerates all taints. Only its sandbox is needed, which the
-// kubelet creates before it looks for the image, so the node need not have the image.
+// testPod returns the pod for a node. Only its sandbox is needed, which the kubelet creates before it looks for the image, so the node need
+// not have the image.
 func testPod(n corev1.Node, image string) *corev1.Pod {
+	spec := TestPodSpec(image)
+	spec.NodeName = n.Name
+	spec.ActiveDeadlineSeconds = new(int64(2 * startLimit.Seconds()))
 	return &corev1.Pod{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
 		ObjectMeta: metav1.ObjectMeta{GenerateName: testName + "-", Labels: testLabels,
 			// Give it a controller, so that a pod left behind by a killed apply does not block a drain.
 			OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: n.Name, UID: n.UID, Controller: new(true)}}},
-		Spec: corev1.PodSpec{
-			NodeName:                      n.Name,
-			Tolerations:                   []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
-			ActiveDeadlineSeconds:         new(int64(2 * startLimit.Seconds())),
-			TerminationGracePeriodSeconds: new(int64(0)),
-			AutomountServiceAccountToken:  new(false),
-			ShareProcessNamespace:         new(true), // otherwise CRI-O starts no process for the sandbox
-			SecurityContext: &corev1.PodSecurityContext{RunAsNonRoot: new(true), RunAsUser: new(int64(65535)),
-				SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault}},
-			Containers: []corev1.Container{{Name: "pause", Image: image, ImagePullPolicy: corev1.PullNever,
-				SecurityContext: &corev1.SecurityContext{AllowPrivilegeEscalation: new(false), ReadOnlyRootFilesystem: new(true),
-					Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}}}}},
-		},
+		Spec: spec,
+	}
+}
+
+// TestPodSpec passes the restricted Pod Security Standard, tolerates all taints and pulls no image.
+func TestPodSpec(image string) corev1.PodSpec {
+	return corev1.PodSpec{
+		Tolerations:                   []corev1.Toleration{{Operator: corev1.TolerationOpExists}},
+		TerminationGracePeriodSeconds: new(int64(0)),
+		AutomountServiceAccountToken:  new(false),
+		ShareProcessNamespace:         new(true), // otherwise CRI-O starts no process for the sandbox
+		SecurityContext: &corev1.PodSecurityContext{RunAsNonRoot: new(true), RunAsUser: new(int64(65535)),
+			SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault}},
+		Containers: []corev1.Container{{Name: "pause", Image: image, ImagePullPolicy: corev1.PullNever,
+			SecurityContext: &corev1.SecurityContext{AllowPrivilegeEscalation: new(false), ReadOnlyRootFilesystem: new(true),
+				Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}}}}},
 	}
 }
 
@@ -77,11 +83,8 @@ func (c Cluster) exemptTestPods(ctx context.Context, o *objects) error {
 
 // removeTestObjects deletes the test objects of this and any earlier run, even if ctx is cancelled.
 func (c Cluster) removeTestObjects(ctx context.Context) error {
-	for _, path := range []string{podsPath, policiesPath} {
-		err := c.API.Rest.Delete().AbsPath(path).Param("labelSelector", testLabel).Timeout(callLimit).Do(context.WithoutCancel(ctx)).Error()
-		if err != nil {
-			return fmt.Errorf("could not delete the objects with the label %s in kube-system: %w", testLabel, err)
-		}
+	if err := c.API.DeleteLabelled(context.WithoutCancel(ctx), testLabel, podsPath, policiesPath); err != nil {
+		return fmt.Errorf("could not delete the objects with the label %s in kube-system: %w", testLabel, err)
 	}
 	return nil
 }

@@ -51,11 +51,8 @@ func blocker(f finding.Finding) model.Problem {
 		return model.Problem{What: f.Located() + override}
 	}
 
-	p := model.Problem{What: f.Located(), Fix: f.Fix + override}
-	if f.Check == "overrides" {
-		p.Check = model.DropInCheck
-	}
-	return p
+	inDoctor := map[string]string{"overrides": model.DropInCheck, "webhooks": model.WebhookCheck}
+	return model.Problem{Check: inDoctor[f.Check], What: f.Located(), Fix: f.Fix + override}
 }
 
 // UpTo leaves out the findings that affect only minor versions after the given one.

@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -46,8 +45,11 @@ func PlannedDrains(ctx context.Context, ob *observe.Observation, p *plan.Plan, f
 			if why := stranded(ob, st.After, evicted); why != "" {
 				outage(st, "once %s is drained, %s", drain.Host, why)
 			}
-			if ob.API.Nodes[drain.Host].Ready && slices.ContainsFunc(st.Steps, func(s plan.Step) bool { return s.About().Kind == "roll" }) {
+			if ob.API.Nodes[drain.Host].Ready && slices.ContainsFunc(st.Steps, takesHostDown) {
 				rolled = append(rolled, evicted...)
+				if tied := l.lastReplicasTiedTo(ctx, drain.Host, pods, volumes); len(tied) > 0 {
+					outage(st, "only %s can run %s, which no other replica stands in for", drain.Host, plain.Line(some(tied)))
+				}
 			}
 			if p.Last().Hosts[drain.Host].Roles != 0 {
 				continue
@@ -67,12 +69,14 @@ func PlannedDrains(ctx context.Context, ob *observe.Observation, p *plan.Plan, f
 	l.warnIfFailed(DrainCheck, err)
 	for _, f := range l.Findings {
 		if len(rolled) == 0 && f.Blocks(nil) && !force {
-			p.Blocked = append(p.Blocked, plan.Refused{Step: removal, Err: errors.New(f.Summary())})
+			p.Blocked = append(p.Blocked, plan.Refused{Step: removal, Err: model.Problem{What: f.Located(), Fix: f.Fix}})
 		} else {
 			p.Notes = append(p.Notes, f.Summary())
 		}
 	}
 }
+
+func takesHostDown(s plan.Step) bool { return s.About().Reboots || s.About().RunsScript }
 
 func outage(st *plan.Stage, format string, args ...any) {
 	st.Risk, st.Reasons = plan.Outage, append(slices.Clone(st.Reasons), "OUTAGE: "+fmt.Sprintf(format, args...))
@@ -105,7 +109,7 @@ func pinnedClaims(ob *observe.Observation, end model.Cluster, id model.HostID, v
 }
 
 func drainsOf(st plan.Stage) []plan.About {
-	return lists.Where(lists.Map(st.Steps, plan.Step.About), func(a plan.About) bool { return a.Kind == "drain" })
+	return lists.Where(lists.Map(st.Steps, plan.Step.About), func(a plan.About) bool { return a.Drains })
 }
 
 // stranded describes the pods that no node would accept, and why. It returns "" if there are none.

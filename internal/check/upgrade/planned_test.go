@@ -66,7 +66,9 @@ type stepOnW1 struct {
 	kind string
 }
 
-func (s stepOnW1) About() plan.About { return plan.About{Kind: s.kind, Host: "w1"} }
+func (s stepOnW1) About() plan.About {
+	return plan.About{Kind: s.kind, Host: "w1", Disturbance: plan.Disturbance{Drains: s.kind == "drain", Reboots: s.kind == "roll"}}
+}
 
 func TestRollWarnsOfBlockedDrains(t *testing.T) {
 	for _, api := range []answers{{"pods": naked}, {"pods": web, "refused": "denied by policy"}} {

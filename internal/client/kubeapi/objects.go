@@ -50,3 +50,20 @@ func (c *Client) object(ctx context.Context, what string, r *rest.Request) (*uns
 	o := &unstructured.Unstructured{}
 	return o, c.failed(what, utiljson.Unmarshal(body, &o.Object))
 }
+
+// DeleteLabelled deletes the objects with a label from some collections, in order.
+func (c *Client) DeleteLabelled(ctx context.Context, label string, collections ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	for _, collection := range collections {
+		if err := c.Rest.Delete().AbsPath(collection).Param("labelSelector", label).Do(ctx).Error(); err != nil {
+			return c.failed("delete from "+collection, err)
+		}
+	}
+	return nil
+}
+
+// Create adds an object to a collection. Unlike with Apply, an old server ignores the fields that it does not know.
+func (c *Client) Create(ctx context.Context, collection string, object any) error {
+	return c.create(ctx, collection, object, nil)
+}

@@ -200,3 +200,30 @@ func startedAt(p *corev1.Pod) (at time.Time) {
 	}
 	return at
 }
+
+// EachPod visits all pods of the cluster. It holds one page at a time, and asks for protobuf, which is much cheaper than JSON.
+func (c *Client) EachPod(ctx context.Context, visit func(*corev1.Pod)) error {
+	for next := ""; ; {
+		request := c.Rest.Get().AbsPath("/api/v1/pods").Param("limit", "500").
+			SetHeader("Accept", runtime.ContentTypeProtobuf+", "+runtime.ContentTypeJSON)
+		if next != "" {
+			request.Param("continue", next)
+		}
+
+		var page corev1.PodList
+		limited, cancel := context.WithTimeout(ctx, callTimeout)
+		err := request.Do(limited).Into(&page)
+		cancel()
+		if err != nil {
+			return c.failed("list the pods", err)
+		}
+
+		for i := range page.Items {
+			visit(&page.Items[i])
+		}
+		next = page.Continue
+		if next == "" {
+			return nil
+		}
+	}
+}

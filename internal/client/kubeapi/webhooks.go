@@ -10,6 +10,8 @@ import (
 	admission "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	discovery "k8s.io/api/discovery/v1"
+
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Getter reads a path from an API server, as Client.Raw does.
@@ -41,6 +43,7 @@ func List[T any](ctx context.Context, get Getter, path string, selectors map[str
 type Webhook struct {
 	Kind, Configuration, Name, Service string
 	HasRules                           bool // without rules it matches no request
+	Available                          bool // its Service has a ready endpoint
 }
 
 // Problem describes a webhook that UnavailableWebhooks returned.
@@ -62,7 +65,13 @@ func WebhookConfigurations(ctx context.Context, get Getter, kind string) ([]admi
 }
 
 // UnavailableWebhooks returns the webhooks that fail closed and whose Service has no ready endpoint.
-func UnavailableWebhooks(ctx context.Context, get Getter) (out []Webhook, err error) {
+func UnavailableWebhooks(ctx context.Context, get Getter) ([]Webhook, error) {
+	all, err := Webhooks(ctx, get)
+	return lists.Where(all, func(w Webhook) bool { return !w.Available }), err
+}
+
+// Webhooks returns the webhooks that fail closed.
+func Webhooks(ctx context.Context, get Getter) (out []Webhook, err error) {
 	for _, kind := range []string{"mutating", "validating"} {
 		all, err := WebhookConfigurations(ctx, get, kind)
 		if err != nil {
@@ -74,11 +83,11 @@ func UnavailableWebhooks(ctx context.Context, get Getter) (out []Webhook, err er
 				if to == nil || w.FailurePolicy != nil && *w.FailurePolicy == admission.Ignore {
 					continue
 				}
-				if ok, err := available(ctx, get, to.Namespace, to.Name); err != nil {
+				ok, err := available(ctx, get, to.Namespace, to.Name)
+				if err != nil {
 					return out, err
-				} else if !ok {
-					out = append(out, Webhook{kind, c.Name, w.Name, to.Namespace + "/" + to.Name, len(w.Rules) > 0})
 				}
+				out = append(out, Webhook{kind, c.Name, w.Name, to.Namespace + "/" + to.Name, len(w.Rules) > 0, ok})
 			}
 		}
 	}

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/check/doctor"
@@ -37,7 +40,9 @@ type Operation struct {
 	IgnoreUpgradeChecks []string
 	AcceptRevert        bool // the file may be older than the last applied one
 	AcceptOutage        bool
-	MeasureDisks        bool // the preflight checks write a temporary file on new etcd hosts
+	ReadyTimeout        time.Duration // how long to wait after a stage for what worked before
+	AcceptLoss          []string      // what need not work again after a stage, or "all"
+	MeasureDisks        bool          // the preflight checks write a temporary file on new etcd hosts
 	Gate                gate.Gate
 }
 
@@ -52,15 +57,20 @@ type Change struct {
 	// Then, if not nil, runs under the lock once everything is done that does not wait for an unreachable host.
 	Then func(context.Context) error
 
-	op       Operation
-	plan     plan.Plan
-	faults   *doctor.Seen
-	to       artifact.Versions // those of the cluster file
-	before   release.Since     // the minor version before which the upgrade stops, or 0
-	packaged []model.HostID    // the hosts whose packages are updated after the last step
-	watchDNS bool              // a host has a resolv.conf that may crash CoreDNS
+	op          Operation
+	plan        plan.Plan
+	faults      *doctor.Seen
+	purpose     Purpose
+	requested   *observe.Observation // like Seen, but with the goal of the cluster file instead of the first target
+	route       *upgrade.Report      // for an upgrade that may stop on the way
+	notReplaced []types.UID          // the controllers that would not replace evicted pods
+	to          artifact.Versions    // those of the cluster file
+	before      release.Since        // the minor version before which the upgrade stops, or 0
+	packaged    []model.HostID       // the hosts whose packages are updated after the last step
+	watchDNS    bool                 // a host has a resolv.conf that may crash CoreDNS
 
 	unchecked []model.HostID // the hosts that have not passed the --check of an earlier apply
+	awaited   []model.HostID // the hosts with a baseline, which apply compares with even if the plan is empty
 }
 
 // Plan observes the cluster, and plans and checks the steps that make it match the cluster file.
@@ -69,12 +79,11 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Change{op: o, to: ob.Goal.Artifacts.Versions}
-	var report upgrade.Report
+	c := &Change{op: o, requested: ob, to: ob.Goal.Artifacts.Versions}
 	mayStop := engine.Behind(ob) && release.Upgrades.In(engine.Running(ob).Kubernetes) && !release.TooNew(c.to.Kubernetes)
 	if mayStop {
-		report = o.CheckUpgrade(ctx, ob, c.to)
-		c.before = report.FirstBlocked(o.overrides(), engine.Resumes(ob))
+		c.route = new(o.CheckUpgrade(ctx, ob, c.to))
+		c.before = c.route.FirstBlocked(o.overrides(), engine.Resumes(ob))
 	}
 	targets, first, err := c.targets(ctx, ob)
 	if err != nil {
@@ -84,14 +93,11 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 	if p.Notes = append(p.Notes, first.Notes()...); len(p.Stages) > 0 {
 		p.Notes = append(p.Notes, first.ChangeNotes()...)
 	}
-	p.Blocked = append(p.Blocked, overridden(first, p)...)
-	if c.Seen, c.Targets, c.plan = first, targets, p; mayStop {
-		c.explainStop(report)
-	} else {
-		o.holdUpgrade(ctx, first, &c.plan, c.to)
-	}
-	o.holdOlderFile(ob, &c.plan)
-	c.checkNodes(ctx)
+	c.Seen = first
+	c.Targets = targets
+	c.plan = p
+	c.review(ctx, Applying)
+
 	c.Unverified = podnetwork.Pending(first, podnetwork.Nodes(first))
 	if len(c.Unverified) > 0 && len(c.plan.Blocked) == 0 {
 		c.plan.Notes = append(c.plan.Notes, "the pod network is not verified yet on "+model.Join(c.Unverified, ", "))
@@ -103,42 +109,6 @@ func (o Operation) Plan(ctx context.Context) (*Change, error) {
 	return c, nil
 }
 
-// Check runs the safety checks on a plan that targets the given versions. Errors block the plan.
-func (o Operation) Check(ctx context.Context, ob *observe.Observation, p plan.Plan, to artifact.Versions) *Change {
-	p.Blocked = append(p.Blocked, overridden(ob, p)...)
-	o.holdUpgrade(ctx, ob, &p, to)
-	o.holdOlderFile(ob, &p)
-	c := &Change{Seen: ob, op: o, plan: p, to: to, faults: doctor.Examine(ctx, ob, o.Hosts, p)}
-	c.checkNodes(ctx)
-	return c
-}
-
-// checkNodes checks the plan's steps against doctor's findings, its drains and its new hosts.
-func (c *Change) checkNodes(ctx context.Context) {
-	o, p := c.op, &c.plan
-	p.Blocked = append(p.Blocked, stillRolling(c.Seen, *p)...)
-	c.checkSteps(ctx)
-	r, warnings := o.Preflight(c.Seen).Before(ctx, p, o.IgnoreHostChecks, o.MeasureDisks)
-	c.Warnings, c.watchDNS = warnings, slices.ContainsFunc(r.Findings, func(f finding.Finding) bool { return f.Check == "resolv" })
-}
-
-// checkSteps checks what the plan's steps disturb on the cluster's existing hosts.
-func (c *Change) checkSteps(ctx context.Context) {
-	o, p := c.op, &c.plan
-	p.Blocked = append(p.Blocked, c.faults.Refusals(*p, o.IgnoreHostChecks)...)
-	p.Notes = append(p.Notes, c.faults.Unchecked()...)
-	for _, w := range c.faults.Warnings(*p, o.IgnoreHostChecks) {
-		p.Notes = append(p.Notes, fmt.Sprintf("%s is not rebooted as long as this holds: %v", w.Step.Host, w.Err))
-	}
-	if len(p.Blocked) > 0 || len(p.Stages) == 0 {
-		return
-	}
-
-	p.Notes = append(p.Notes, p.FixedClientAdvice()...)
-	upgrade.PlannedDrains(ctx, c.Seen, p, o.sources(c.Seen), o.Engine.ForceDrain)
-	c.faults.AssessEvictions(ctx, p, func() (doctor.API, error) { return o.Engine.API(ctx, c.Seen) })
-}
-
 // Recover plans a recovery of etcd, whose outage is always accepted. A restore onto new hosts also runs the preflight checks, and
 // must pass the pod network check on every reachable node, because the surviving ones have lost their control plane too.
 func (o Operation) Recover(ctx context.Context, r goal.Recovery) (*Change, error) {
@@ -148,12 +118,14 @@ func (o Operation) Recover(ctx context.Context, r goal.Recovery) (*Change, error
 	if err != nil {
 		return nil, err
 	}
-	c := &Change{Seen: ob, op: o, plan: p, PodCheck: PodsMayFail}
-	if len(r.NewHosts) > 0 && len(p.Blocked) == 0 {
-		_, c.Warnings = o.Preflight(ob).Before(ctx, &c.plan, o.IgnoreHostChecks, o.MeasureDisks)
-		c.PodCheck = changedNodes
-		c.Unverified = lists.Where(podnetwork.Nodes(ob), func(id model.HostID) bool { return ob.Have.Hosts[id].Up() })
+
+	if len(r.NewHosts) == 0 || len(p.Blocked) > 0 {
+		c := o.Review(ctx, Recovering, ob, p)
+		c.PodCheck = PodsMayFail
+		return c, nil
 	}
+	c := o.Review(ctx, Restoring, ob, p)
+	c.Unverified = lists.Where(podnetwork.Nodes(ob), func(id model.HostID) bool { return ob.Have.Hosts[id].Up() })
 	return c, nil
 }
 
@@ -196,7 +168,7 @@ func (c *Change) Apply(ctx context.Context, command string, end func(context.Con
 	if err := c.stillCurrent(locked); err != nil {
 		return end(locked, err)
 	}
-	steps := func() error { return c.applyTargets(locked) }
+	steps := func() error { return c.compared(locked, func() error { return c.applyTargets(locked) }) }
 	change := steps
 	if c.recovers() {
 		change = func() error { return thenWrite(locked, c.op.Engine, steps, c.tryWrite) }
@@ -221,14 +193,14 @@ func (c *Change) applyTargets(ctx context.Context) error {
 		return err
 	}
 	if c.plan.Empty() { // only checks and the packages after them are left, and no step was approved
-		for _, id := range c.unchecked {
-			if err := c.checkHost(ctx, c.Seen, id); err != nil {
-				return err
-			}
+		if err := c.checkHosts(ctx, c.Seen, c.unchecked); err != nil {
+			return err
 		}
 		return c.updatePackages(ctx)
 	}
-	c.op.Engine.Gate = c.gate()
+	if g := c.gate(); g != nil {
+		c.op.Engine.Gates = append(c.op.Engine.Gates, g)
+	}
 	err := c.op.Engine.ApplyTargets(ctx, c.Targets, func(ob *observe.Observation, p *plan.Plan) { c.checkTarget(ctx, ob, p) })
 	if err == nil || errors.As(err, new(engine.DeferredError)) {
 		if err := c.updatePackages(ctx); err != nil {
@@ -249,7 +221,9 @@ func (c *Change) checkTarget(ctx context.Context, ob *observe.Observation, p *pl
 }
 
 // Empty reports whether there is nothing to change and nothing to verify.
-func (c *Change) Empty() bool { return c.plan.Empty() && len(c.Unverified)+len(c.unchecked) == 0 }
+func (c *Change) Empty() bool {
+	return c.plan.Empty() && len(c.Unverified)+len(c.unchecked)+len(c.awaited) == 0
+}
 
 // Text formats the plan. It does not end with "nothing to do" while nodes are left to verify.
 func (c *Change) Text() string {
@@ -258,7 +232,7 @@ func (c *Change) Text() string {
 	}
 	what := "the pod network on " + model.Join(c.Unverified, ", ")
 	if len(c.Unverified) == 0 {
-		what = model.Join(c.unchecked, ", ")
+		what = model.Join(lists.Set(slices.Concat(c.unchecked, c.awaited)), ", ")
 	}
 	summary := "no changes; apply will check " + what
 	if len(c.packaged) > 0 {

@@ -38,7 +38,7 @@ spec:
 	check := func(marker string, ignored ...string) plan.Plan {
 		op := Operation{Hosts: map[model.HostID]host.Host{"cp1": machine}, IgnoreHostChecks: ignored}
 		ob := &observe.Observation{Goal: g, Facts: map[model.HostID]inspect.Facts{"cp1": {Marker: marker}}}
-		c := op.Check(t.Context(), ob, plan.Plan{}, cluster.Artifacts.Versions)
+		c := op.Review(t.Context(), Applying, ob, plan.Plan{})
 		says.Reset()
 		for _, f := range c.Warnings {
 			fmt.Fprintln(&says, "warning:", f.Summary())

@@ -15,7 +15,6 @@ import (
 	"quorate.dev/quorate/internal/ops/fetch"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
-	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
 // targets plans the upgrade path. If doctor knows that a step on a worker would fail, it plans again without that worker, because a
@@ -82,13 +81,6 @@ func (o Operation) sources(ob *observe.Observation) upgrade.Sources {
 			return c.Hash(ctx, revision)
 		},
 		On: func(id model.HostID) host.Host { return o.Hosts[id] }, Place: o.Place}
-}
-
-// holdUpgrade adds the findings of the pre-upgrade checks to a plan that starts an upgrade.
-func (o Operation) holdUpgrade(ctx context.Context, ob *observe.Observation, p *plan.Plan, to artifact.Versions) {
-	if upgrade.Due(ob, *p) {
-		o.CheckUpgrade(ctx, ob, to).Hold(p, o.overrides())
-	}
 }
 
 // Advise is like CheckUpgrade. If the version was not chosen on the command line, is no upgrade and is no longer maintained, the report has

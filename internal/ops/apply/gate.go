@@ -25,10 +25,15 @@ func (e UncheckedError) Error() string {
 
 // planGate finds the hosts that an earlier apply left unchecked, and says so if the operator's flags have no effect on the plan.
 func (c *Change) planGate() {
+	c.awaited = c.uncompared()
+	if len(c.awaited) > 0 {
+		c.note("what worked before an earlier change to " + model.Join(c.awaited, ", ") + " has not been seen to work since; apply waits for it")
+	}
+
 	c.unchecked = lists.Where(c.Seen.Goal.IDs(), func(id model.HostID) bool { return c.Seen.Facts[id].CheckPending })
 	have, gated := c.plan.Have, false
 	for _, st := range c.plan.Stages {
-		gated = gated || slices.ContainsFunc(st.Steps, func(s plan.Step) bool { return engine.Gated(s.About(), have, st.After) })
+		gated = gated || slices.ContainsFunc(st.Steps, func(s plan.Step) bool { return engine.Upgrades(s.About(), have, st.After) })
 		have = st.After
 	}
 	switch g := c.op.Gate; {
@@ -44,13 +49,29 @@ func (c *Change) gate() *engine.Gate {
 	if c.op.Gate.Command == "" && !c.op.Gate.PauseAfterFirst && len(c.unchecked) == 0 {
 		return nil
 	}
-	g := &engine.Gate{Unchecked: slices.Clone(c.unchecked), Check: c.checkHost, Mark: func(ctx context.Context, id model.HostID) error {
-		return c.trackCheck(ctx, id, `umask 022; mkdir -p "$AT_CONFIG" && touch `+checkPending)
-	}}
+	g := &engine.Gate{Unchecked: slices.Clone(c.unchecked), Mark: c.markHosts, Check: c.checkHosts, StopsAtFailure: true}
+	g.Applies = func(s plan.Step, ob *observe.Observation) bool {
+		return engine.Upgrades(s.About(), ob.Have, ob.Goal.Want)
+	}
 	if c.op.Gate.PauseAfterFirst {
 		g.Pause = c.op.Gate.Pause
 	}
 	return g
+}
+
+func (c *Change) markHosts(ctx context.Context, _ *observe.Observation, ids []model.HostID) error {
+	return lists.InParallel(ctx, ids, len(ids), func(ctx context.Context, id model.HostID) error {
+		return c.trackCheck(ctx, id, `umask 022; mkdir -p "$AT_CONFIG" && touch `+checkPending)
+	})
+}
+
+func (c *Change) checkHosts(ctx context.Context, ob *observe.Observation, ids []model.HostID) error {
+	for _, id := range ids {
+		if err := c.checkHost(ctx, ob, id); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (c *Change) checkHost(ctx context.Context, ob *observe.Observation, id model.HostID) error {

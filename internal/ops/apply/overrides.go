@@ -1,9 +1,9 @@
 package apply
 
 import (
-	"errors"
 	"slices"
 
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/observe"
@@ -25,7 +25,8 @@ func overridden(ob *observe.Observation, p plan.Plan) (refused []plan.Refused) {
 			for _, v := range run.Set {
 				unit := ob.Goal.Host(run.ID).Services[v]
 				if found, is := ob.ReplacedCommand(run.ID, v); is && !f.CrashLooping(v) && changesUnit(unit, f) {
-					refused = append(refused, plan.Refused{Step: s.About(), Err: errors.New(found.Summary())})
+					problem := model.Problem{Check: model.DropInCheck, What: found.Located(), Fix: found.Fix}
+					refused = append(refused, plan.Refused{Step: s.About(), Err: problem})
 				}
 			}
 		}

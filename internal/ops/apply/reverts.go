@@ -3,11 +3,11 @@ package apply
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"quorate.dev/quorate/internal/config/revision"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -29,8 +29,8 @@ func (o Operation) holdOlderFile(ob *observe.Observation, p *plan.Plan) {
 	}
 	store := addons.Addon{Name: goal.ClusterAddon}.About()
 	store.Host = ob.Goal.Want.Critical()[0]
-	text := strings.Join(append(found.Reverts, "this file seems to be an older copy: "+found.Evidence), "\n    ") + "; " + updateFile
-	p.Blocked = append(p.Blocked, plan.Refused{Step: store, Err: plan.OperatorError{Err: errors.New(text)}})
+	text := strings.Join(append(found.Reverts, "this file seems to be an older copy: "+found.Evidence), "\n    ")
+	p.Blocked = append(p.Blocked, plan.Refused{Step: store, Err: plan.OperatorError{Err: model.Problem{What: text, Fix: updateFile}}})
 }
 
 // stillCurrent returns an error if another file was applied between the plan and the lock, as while the prompt was waiting. An API

@@ -12,14 +12,6 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// CheckRoll checks a plan that the caller carries out itself. It sets up no host and applies no cluster file, so the preflight checks and
-// those of the file do not concern it.
-func (o Operation) CheckRoll(ctx context.Context, ob *observe.Observation, p plan.Plan) *Change {
-	c := &Change{Seen: ob, op: o, plan: p, faults: doctor.Examine(ctx, ob, o.Hosts, p)}
-	c.checkSteps(ctx)
-	return c
-}
-
 // WarnsOf reports whether the plan goes ahead despite a fault on a host, because a step may repair it.
 func (c *Change) WarnsOf(id model.HostID) bool {
 	return slices.ContainsFunc(c.faults.Warnings(c.plan, c.op.IgnoreHostChecks), func(r plan.Refused) bool { return r.Step.Host == id })
@@ -38,15 +30,4 @@ func (o Operation) CheckStep(ctx context.Context, ob *observe.Observation, s pla
 // VerifyPods runs the pod network check on some nodes, as they were last observed.
 func (o Operation) VerifyPods(ctx context.Context, ids []model.HostID, note func(string)) error {
 	return (&Change{op: o}).verify(ctx, ids, note)
-}
-
-// stillRolling blocks a plan while a roll's script or reboot is running, which may outlive the roll and its lock.
-func stillRolling(ob *observe.Observation, p plan.Plan) []plan.Refused {
-	for _, id := range ob.Roll().InProgress() {
-		if ob.Facts[id].Rolling && len(p.Stages) > 0 {
-			return []plan.Refused{{Step: plan.About{Kind: "roll", Host: id, Title: "any change"}, Err: plan.OperatorError{
-				Err: errors.New("a roll is still changing this host; wait for it; or run `systemctl stop quorate-roll` there")}}}
-		}
-	}
-	return nil
 }

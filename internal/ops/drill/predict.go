@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
@@ -153,6 +154,10 @@ func (p *forecast) outages(then model.Cluster) {
 		stops(plan.Hosts(stranded)+" cannot reach an API server", all...)
 	case p.holder() != "" && p.last(func(id model.HostID) bool { return then.At(id).Up() && then.At(id).CarriesVIP() }) == "":
 		stops("no host can hold the virtual IP", Reads, Writes, Watch, Address)
+	default:
+		for _, client := range lists.Without(p.Have.Health().Clients, health.Clients) {
+			stops(client.Name + " will be cut off")
+		}
 	}
 	if len(p.DNS) > 0 && p.last(func(id model.HostID) bool {
 		return len(p.DNS[id]) > 0 && !slices.ContainsFunc(p.faults,

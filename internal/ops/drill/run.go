@@ -91,6 +91,9 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 	if err != nil {
 		return d, err
 	}
+	if err := r.review(ctx, setup, d); err != nil {
+		return d, err
+	}
 	r.tried = true
 	d.From = setup.probeHost(d.faults)
 	t := &trial{Runner: r, Drill: d, setup: setup, probes: &probes{from: r.Hosts[d.From], epoch: time.Now()}}

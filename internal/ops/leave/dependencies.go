@@ -1,6 +1,8 @@
 package leave
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -9,8 +11,10 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -24,7 +28,7 @@ func (p *Plan) block(on, problem, fix string) {
 	p.Blocked.Add(finding.Finding{Host: on, Level: finding.Error, Problem: problem, Fix: fix})
 }
 
-// checkCluster requires that all of the cluster was observed, and that no operation is under way that only quorate can finish.
+// checkCluster requires that all of the cluster was observed.
 func (p *Plan) checkCluster(ob *observe.Observation) {
 	for _, h := range ob.Goal.File.SSHHosts() {
 		switch f := ob.Facts[model.HostID(h.Name)]; {
@@ -32,10 +36,6 @@ func (p *Plan) checkCluster(ob *observe.Observation) {
 			p.block(h.Name, "could not be queried: "+host.Reason(f.Err, h.Name), "restore access to it")
 		case f.Marker != "" && f.Marker != ob.Goal.Want.Name:
 			p.block(h.Name, fmt.Sprintf("it belongs to the cluster %q", f.Marker), "use that cluster's file")
-		case ob.API.Nodes[model.HostID(h.Name)].Leaving:
-			p.block(h.Name, "it is still cordoned after an interrupted change", finishFirst)
-		case ob.Have.Hosts[model.HostID(h.Name)].Move.Active():
-			p.block(h.Name, "the change of its address is not finished", finishFirst)
 		}
 	}
 	if ob.Have.Conflict != "" {
@@ -50,9 +50,15 @@ func (p *Plan) checkCluster(ob *observe.Observation) {
 				"use the current cluster file; or, if the host is to be removed, run `quorate apply`")
 		}
 	}
-	for key, generation := range ob.Have.Generations {
-		if generation.Phase() != model.OneKey {
-			p.block("", fmt.Sprintf("the rotation of the %s is not finished", model.Key(key)), "finish it as `quorate status` describes")
+}
+
+// review adds the refusals of the checks that all operations share. Leaving is one stage that disturbs nothing.
+func (p *Plan) review(ctx context.Context, op apply.Operation, ob *observe.Observation) {
+	for _, refused := range op.Review(ctx, apply.Leaving, ob, plan.AtOnce(ob.Have)).Plan().Blocked {
+		if u, ok := errors.AsType[observe.Unfinished](refused.Err); ok {
+			p.block(string(u.Host), u.What, u.Fix)
+		} else {
+			p.block(string(refused.Step.Host), refused.Err.Error(), "")
 		}
 	}
 }

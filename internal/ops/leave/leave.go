@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/step/timer"
@@ -60,7 +61,9 @@ func Make(ctx context.Context, e *engine.Engine, hosts map[model.HostID]host.Hos
 		return nil, err
 	}
 	p := &Plan{Remove: []Item{}, Keep: []Item{}, Blocked: finding.List{}, layout: ob.Goal.Layout}
-	if p.checkCluster(ob); len(p.Blocked) > 0 {
+	p.checkCluster(ob)
+	p.review(ctx, apply.Operation{Engine: e, Hosts: hosts}, ob)
+	if len(p.Blocked) > 0 {
 		return p, nil
 	}
 	all := lists.Map(ob.Goal.File.SSHHosts(), func(h spec.Host) host.Host { return hosts[model.HostID(h.Name)] })

@@ -2,6 +2,4 @@
 # $own lists what quorate may have put on an adopted host, apart from the timer and the marker file. It names no parent directory, because
 # people keep cluster files and backups there.
 hosts=$1
-own="$AT_PROGRAMS/bin $AT_VERSIONS $AT_TOOLS $AT_STORE $AT_STAGE $AT_STOPPED $AT_BROUGHT $AT_BALANCER_CONFIG $AT_NAMES $AT_NAMES_HOOK
-$AT_RUNTIME $AT_MOVE $AT_ROLL_RECORD $AT_ROLLS $AT_FENCE $AT_UNFENCED $AT_SUPERSEDED $AT_CONFIG/pods-unverified $AT_CONFIG/check-pending $AT_ID $AT_BOOTSTRAPPED
-$AT_KUBELET_EDITED $AT_KUBELET_ROLLBACK"
+own="$AT_PROGRAMS/bin $AT_VERSIONS $AT_TOOLS $AT_STORE $AT_STAGE $AT_BALANCER_CONFIG $AT_NAMES $AT_NAMES_HOOK $AT_ROLLS $AT_RECORDS"

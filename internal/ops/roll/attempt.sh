@@ -2,7 +2,7 @@
 # The rest are the script's arguments.
 dir=$1
 umask 022
-mkdir -p -m 0700 "${dir%/*}" && mkdir "$dir" || exit 1
+mkdir -p "${dir%/*}" && chmod 0700 "${dir%/*}" && mkdir "$dir" || exit 1
 printf %s "$3" >"$dir/script" && cat /proc/sys/kernel/random/boot_id >"$dir/boot" || exit 1
 sync "$dir/boot" "$dir" "${dir%/*}"
 export QUORATE_HOST="$2"

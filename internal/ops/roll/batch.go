@@ -19,19 +19,15 @@ import (
 // batch takes the hosts of a stage through all phases. What an earlier run has done is read from the hosts, and skipped.
 func (r *Roll) batch(ctx context.Context, st plan.Stage) error {
 	ids := hostsOf(st)
-	if err := each(ids, func(id model.HostID) error { return r.change(ctx, st, id) }); err != nil {
+	unshared := *r // verifying one host replaces the observation while the others are still being changed
+	change := func(id model.HostID) error { return unshared.change(ctx, st, id) }
+	if err := asTheyFinish(ids, change, func(done []model.HostID) error { return r.returnToService(ctx, done) }); err != nil {
 		return err
 	}
-	if err := r.report("verify", "verify", ids, func(waiting func(error)) error { return r.verify(ctx, ids, waiting) }); err != nil {
+	if err := r.compare(ctx, ids); err != nil {
 		return err
 	}
-	for _, id := range lists.Where(ids, r.isNode) {
-		if r.record.Current[id].Cordoned {
-			r.Engine.Say("%s was cordoned before the roll, and stays cordoned", id)
-		} else if err := r.report("uncordon", "uncordon", one(id), func(func(error)) error { return r.cordon(ctx, id, false) }); err != nil {
-			return err
-		}
-	}
+
 	if r.Gate.Command == "" {
 		return nil
 	}
@@ -39,6 +35,48 @@ func (r *Roll) batch(ctx context.Context, st plan.Stage) error {
 		if err := r.report("check", "check", one(id), func(func(error)) error {
 			return r.Gate.Check(ctx, r.seen, r.Hosts, id, func(why string) { r.Engine.Say("%s: waiting for the check: %s", id, why) })
 		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// asTheyFinish changes all hosts at once, and passes those that are done to then, one call at a time. No host waits for the whole batch,
+// because a disruption budget may hold up one drain until the replica on another node is back.
+func asTheyFinish(ids []model.HostID, change func(model.HostID) error, then func([]model.HostID) error) error {
+	changed := make(chan model.HostID, len(ids))
+	var failed error
+	go func() {
+		defer close(changed)
+		failed = each(ids, func(id model.HostID) error {
+			err := change(id)
+			if err == nil {
+				changed <- id
+			}
+			return err
+		})
+	}()
+
+	var errs []error
+	for id := range changed {
+		done := one(id)
+		for len(changed) > 0 {
+			done = append(done, <-changed)
+		}
+		errs = append(errs, then(lists.Set(done)))
+	}
+	return errors.Join(failed, errors.Join(errs...))
+}
+
+// returnToService verifies hosts and uncordons them.
+func (r *Roll) returnToService(ctx context.Context, ids []model.HostID) error {
+	if err := r.report("verify", "verify", ids, func(waiting func(error)) error { return r.verify(ctx, ids, waiting) }); err != nil {
+		return err
+	}
+	for _, id := range lists.Where(ids, r.isNode) {
+		if r.record.Current[id].Cordoned {
+			r.Engine.Say("%s was cordoned before the roll, and stays cordoned", id)
+		} else if err := r.report("uncordon", "uncordon", one(id), func(func(error)) error { return r.cordon(ctx, id, false) }); err != nil {
 			return err
 		}
 	}

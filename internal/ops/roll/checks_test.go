@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/engine"
@@ -29,8 +30,9 @@ import (
 // fakeCluster is a roll that reboots the hosts of a cluster with one pod, on w1.
 type fakeCluster struct {
 	*Roll
-	sections   []string // what every host responds to a script
-	deniesPods bool
+	sections     []string // what every host responds to a script
+	deniesPods   bool
+	nodeSelector string // the pod's
 }
 
 func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -38,7 +40,7 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.URL.Path == "/api/v1/pods":
 		fmt.Fprint(w, `{"items": [{"metadata": {"namespace": "shop", "name": "cart", "ownerReferences": [{"uid": "1", "controller": true}]},
-			"spec": {"nodeName": "w1"}}]}`)
+			"spec": {"nodeName": "w1", "nodeSelector": {`+c.nodeSelector+`}}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}]}`)
 	case r.URL.Path == "/api/v1/namespaces/shop/pods" && c.deniesPods:
 		w.WriteHeader(http.StatusForbidden)
 		fmt.Fprint(w, `{"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": 403, "message": "violates PodSecurity"}`)
@@ -94,7 +96,7 @@ func (c *fakeCluster) refusal(t *testing.T, hosts string) error {
 	c.record.Remaining = steptest.Hosts(hosts).List()
 	p := plan.Plan{Have: c.seen.Have}
 	c.schedule(&p, c.seen.Goal.Want)
-	c.Change = c.CheckRoll(t.Context(), c.uncordoned(), p)
+	c.Change = c.Review(t.Context(), apply.Rolling, c.uncordoned(), p)
 	return c.Change.Refusal()
 }
 

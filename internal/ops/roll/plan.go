@@ -35,10 +35,13 @@ func (o Operation) Plan(ctx context.Context) (*Roll, error) {
 	p := plan.Plan{Have: r.seen.Have}
 	if r.seen.Roll().Unfinished() {
 		p.Notes = append(p.Notes, "this resumes an unfinished roll; already done: "+cmp.Or(plan.Hosts(r.record.Done), "no host"))
-	} else if err := mayBegin(r.seen, r.record.Remaining); err != nil {
+	} else if err := allJoined(r.seen.Have, r.record.Remaining); err != nil {
 		return nil, fmt.Errorf("%w: %w", apply.ErrRefused, err)
 	}
-	r.askHosts(ctx, &p)
+	interrupted := slices.ContainsFunc(r.seen.Unfinished(), func(u observe.Unfinished) bool { return u.Progress == observe.Interrupted })
+	if !interrupted { // the review refuses the roll, and a recipe's check would only report the symptoms
+		r.askHosts(ctx, &p)
+	}
 	r.schedule(&p, r.seen.Goal.Want)
 	if len(p.Stages) > 0 && r.Recipe.Name != "" {
 		p.Notes = append(p.Notes, r.Recipe.Notes(r.seen.Goal)...)
@@ -46,24 +49,17 @@ func (o Operation) Plan(ctx context.Context) (*Roll, error) {
 	if p.Risk() != plan.Safe && r.Reboot != Always {
 		p.Notes = append(p.Notes, "the risks assume that each host goes down")
 	}
-	r.Change = o.CheckRoll(ctx, r.uncordoned(), p)
+	r.Change = o.Review(ctx, apply.Rolling, r.uncordoned(), p)
 	return r, ctx.Err()
 }
 
-// mayBegin returns the reason why a new roll must wait. An upgrade that has stopped at a blocker is none, because recipes clear blockers.
-func mayBegin(ob *observe.Observation, chosen []model.HostID) error {
-	_, _, recovering := ob.Have.Recovering(model.Cluster{})
-	if _, restoring := ob.Have.Restoring(); recovering || restoring {
-		return errors.New("a recovery or restore of etcd is unfinished; first repeat the command that began it")
-	}
-	for _, id := range ob.Have.IDs() {
-		switch h, n := ob.Have.Hosts[id], ob.API.Nodes[id]; {
-		case h.Move.Active() && (!h.Move.Finished || h.Move.Gone):
-			return fmt.Errorf("the address change of %s is unfinished; first run `quorate apply`", id)
-		case n.Leaving && n.Unschedulable && !n.Cordoned:
-			return fmt.Errorf("an unfinished apply has left %s cordoned; first run `quorate apply`; or run `kubectl uncordon %s`", id, id)
-		case !slices.Contains(chosen, id):
-		case h.Roles.Node() && h.Node.Registered.Is(false), h.Roles.Has(model.EtcdHost) && h.Etcd.Member.Is(model.NoMember):
+// allJoined returns an error for a host that is in the file, but not yet in the cluster.
+func allJoined(c model.Cluster, chosen []model.HostID) error {
+	for _, id := range chosen {
+		h := c.Hosts[id]
+		noNode := h.Roles.Node() && h.Node.Registered.Is(false)
+		noMember := h.Roles.Has(model.EtcdHost) && h.Etcd.Member.Is(model.NoMember)
+		if noNode || noMember {
 			return fmt.Errorf("%s has not joined the cluster; first run `quorate apply`; or name only the other hosts", id)
 		}
 	}
@@ -76,14 +72,14 @@ func (o Operation) recordFor(last observe.Roll, hosts []spec.Host) (observe.Roll
 		return len(o.Names) == 0 && o.Role == "" || slices.Contains(o.Names, h.Name) || o.Role != "" && h.Has(o.Role)
 	}), func(h spec.Host) model.HostID { return model.HostID(h.Name) })
 	next := observe.Roll{Serial: last.Serial, ID: fmt.Sprint(time.Now().UTC().Format("20060102T150405Z-"), last.Serial), Command: o.Command,
-		Chosen: fmt.Sprint(lists.Set(o.Names), o.Role), Remaining: ids,
+		Chosen: selection(o.Names, o.Role), Remaining: ids,
 		Digest: host.Sum(fmt.Appendf(nil, "%q %q %q %q", o.Script, o.Recipe.Name, o.Args, o.Reboot))}
 	switch {
 	case !last.Unfinished() && o.Retry:
 		return next, fmt.Errorf("%w: found no unfinished roll to retry; omit --retry to begin a new one", apply.ErrRefused)
 	case !last.Unfinished():
 		return next, nil
-	case last.Chosen != next.Chosen:
+	case last.Chosen != next.Chosen && !o.namesTheRest(last, hosts):
 		return next, fmt.Errorf("%w: another roll is unfinished; %s", apply.ErrRefused, last.Advice())
 	case last.Digest != next.Digest && !o.Retry:
 		return next, fmt.Errorf("%w: another roll is unfinished, with another script, arguments or --reboot; %s; or add --retry to use "+
@@ -94,6 +90,16 @@ func (o Operation) recordFor(last observe.Roll, hosts []spec.Host) (observe.Roll
 	maps.DeleteFunc(next.Current, func(id model.HostID, _ observe.BeforeRoll) bool { return !slices.Contains(ids, id) })
 	return next, nil
 }
+
+// namesTheRest reports whether the named hosts are those of an earlier roll, apart from some that have left the file since.
+func (o Operation) namesTheRest(last observe.Roll, hosts []spec.Host) bool {
+	chosen := lists.Map(slices.Concat(last.Done, last.Remaining), func(id model.HostID) string { return string(id) })
+	gone := lists.Without(chosen, lists.Map(hosts, func(h spec.Host) string { return h.Name }))
+	return len(o.Names) > 0 && last.Chosen == selection(slices.Concat(o.Names, gone), o.Role)
+}
+
+// selection identifies how the hosts of a roll were chosen. It is stored in the roll's record.
+func selection(names []string, role string) string { return fmt.Sprint(lists.Set(names), role) }
 
 // askHosts drops the hosts that have nothing to do, and blocks the plan for those on which the roll cannot work.
 func (r *Roll) askHosts(ctx context.Context, p *plan.Plan) {
@@ -202,7 +208,9 @@ func drainOf(id model.HostID) drain {
 	return drain{nodes.Drain{Host: precond.On(id, &model.Host{}), Upgrades: true}}
 }
 
-func (d drain) About() plan.About { return plan.About{Kind: "drain", Host: d.ID, Title: "drain"} }
+func (d drain) About() plan.About {
+	return plan.About{Kind: "drain", Host: d.ID, Title: "drain", Disturbance: plan.Disturbance{Drains: true}}
+}
 
 // turn is the script and the reboot of one host. A script can do anything, so the host counts as down throughout.
 type turn struct {

@@ -98,31 +98,20 @@ func TestWorkerThatFailsLaterStopsTheRoll(t *testing.T) {
 	testenv.Check(t, lostWorker(now, now))
 }
 
-func TestNewRollWaitsForUnfinishedWork(t *testing.T) {
-	old, recovery := model.SetOf("10.0.0.9"), model.Recovery{ID: "1", NewHosts: steptest.Hosts("a")}
+func TestNewRollTakesOnlyHostsThatHaveJoined(t *testing.T) {
 	for i, c := range []struct {
 		id   model.HostID
 		edit func(*model.Host)
 		want string
 	}{
-		{"y", func(h *model.Host) { h.Move = model.Move{From: old, Begun: true} }, "address change of y"},
-		{"y", func(h *model.Host) { h.Move = model.Move{From: old, Begun: true, Finished: true} }, "<nil>"},
-		{"a", func(h *model.Host) { h.Etcd.Recovery = model.RecoveryState{Chosen: recovery, Aside: true} }, "recovery"},
-		{"a", func(h *model.Host) { h.Etcd.Recovery = model.RecoveryState{Chosen: recovery, InPlace: true} }, "restore"},
 		{"a", func(h *model.Host) { h.Etcd.Member = model.Is(model.NoMember) }, "a has not joined"},
 		{"x", func(h *model.Host) { h.Node.Registered = model.Is(false) }, "x has not joined"},
 		{"y", func(h *model.Host) { h.Node.Registered = model.Is(false) }, "<nil>"},
-		{"x", func(h *model.Host) { h.Components[model.Kubelet].Version = "v1.23.17" }, "<nil>"}, // a stopped upgrade
 	} {
-		ob := &observe.Observation{Have: steptest.Made("a", "x y")}
-		ob.Have.Edit(c.id, c.edit)
-		if err := mayBegin(ob, []model.HostID{"a", "x"}); !strings.Contains(fmt.Sprint(err), c.want) {
+		have := steptest.Made("a", "x y")
+		have.Edit(c.id, c.edit)
+		if err := allJoined(have, []model.HostID{"a", "x"}); !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("case %d: got %v, want %s", i, err, c.want)
 		}
-	}
-	for byOthers, want := range map[bool]string{false: "has left y cordoned", true: "<nil>"} {
-		ob := &observe.Observation{Have: steptest.Made("a", "x y")}
-		ob.API.Nodes = map[model.HostID]kubeapi.NodeStatus{"y": {Leaving: true, Unschedulable: true, Cordoned: byOthers}}
-		testenv.Contains(t, fmt.Sprint(mayBegin(ob, one("x"))), want)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/check/baseline"
 	"quorate.dev/quorate/internal/client/traffic"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -59,6 +60,9 @@ type Roll struct {
 
 	record observe.Roll
 	seen   *observe.Observation
+
+	checker *baseline.Checker
+	before  *baseline.Baseline // of the current stage
 }
 
 // StoppedError means that a host in progress has failed.
@@ -94,6 +98,7 @@ func (r *Roll) stages(ctx context.Context) error {
 	if len(stages) == 0 {
 		return r.store(ctx)
 	}
+	r.checker = r.newChecker()
 	for i, st := range stages {
 		ids, first := hostsOf(st), len(r.record.Done) == 0
 		r.Engine.Tell(engine.Event{Kind: engine.StageRun, Stage: i + 1, Of: len(stages), Text: strings.Join(st.Reasons, "; ")})
@@ -151,6 +156,9 @@ func (r *Roll) begin(ctx context.Context, st plan.Stage) error {
 		r.record.Current[id] = observe.BeforeRoll{BootID: is.boot, Cordoned: r.seen.API.Nodes[id].Cordoned, CgroupV1: r.seen.Facts[id].CgroupV1,
 			Working: mustReturn(r.seen, id), Pending: lists.Map(steps[id], func(a plan.About) string { return a.Kind })}
 	}
+
+	r.before = r.checker.Take(ctx, r.seen, hostsOf(st))
+	r.checker.Store(ctx, r.seen, r.before, hostsOf(st))
 	return r.store(ctx)
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/check/baseline"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -12,7 +13,6 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
-	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -35,7 +35,7 @@ func PlanCAs(ctx context.Context, op apply.Operation, r CARequest) (*apply.Chang
 		return nil, engine.BlockedError{Plan: p}
 	}
 	r.CAs = sameCAs(ob.Goal.Layout.PKI, r.CAs...)
-	run, refusal := r.rotation(ob.Have, !step.OnlyRecords(p))
+	run, refusal := r.rotation(ob.Have, isPending(ob, p, false))
 	if refusal != "" {
 		return nil, RefusedError(refusal)
 	}
@@ -45,7 +45,10 @@ func PlanCAs(ctx context.Context, op apply.Operation, r CARequest) (*apply.Chang
 	}
 	p = op.Engine.PlanWith(ob, run.Rule)
 	p.Notes = slices.Concat(p.Notes, notes, nextNotes(ob, run))
-	c := op.Check(ctx, ob, p, ob.Goal.Artifacts.Versions)
+	if r.SkipPods || r.Rollback { // the plan names the pods that lose access, and a rollback is a repair
+		op.AcceptLoss = []string{baseline.All}
+	}
+	c := op.Review(ctx, apply.Rotating, ob, p)
 	if keys := advancing(ob, run); !p.Empty() && (len(keys) == 0 || keys[0] == model.KubernetesCA) {
 		c.PodCheck = apply.PodsMustWork
 	}

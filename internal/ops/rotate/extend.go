@@ -51,7 +51,7 @@ func PlanExtension(ctx context.Context, op apply.Operation, r CARequest) (*apply
 	p = op.Engine.PlanWith(ob, x.Rule)
 	pods := oldTrust{op.Engine, r.RestartPods}
 	p.Notes = slices.Concat(p.Notes, notes, more, pods.planNotes(ctx, ob, slices.Contains(x.CAs, model.KubernetesCA), now))
-	c := op.Check(ctx, ob, p, ob.Goal.Artifacts.Versions)
+	c := op.Review(ctx, apply.Rotating, ob, p)
 	c.Then = pods.finish
 	if r.RestartPods || slices.Contains(x.CAs, model.KubernetesCA) {
 		c.PodCheck = apply.PodsMayFail

@@ -11,12 +11,14 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"quorate.dev/quorate/internal/check/baseline"
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
 	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/render/component"
@@ -36,7 +38,7 @@ func Plan(ctx context.Context, op apply.Operation, key model.Key, atOnce bool) (
 	} else if len(p.Blocked) > 0 {
 		return nil, engine.BlockedError{Plan: p}
 	}
-	until, note, refusal := rotationEnd(ob.Have, key, atOnce, !step.OnlyRecords(p))
+	until, note, refusal := rotationEnd(ob.Have, key, atOnce, isPending(ob, p, atOnce))
 	refusal = cmp.Or(ob.Goal.NoRotation(key), refusal)
 	if key == model.ServiceAccountKey {
 		refusal = cmp.Or(feature.RotateSigner.VersionRefusal(ob.Goal.File.Spec.Kubernetes.Version), refusal)
@@ -55,13 +57,22 @@ func Plan(ctx context.Context, op apply.Operation, key model.Key, atOnce bool) (
 	}
 	p = op.Engine.PlanWith(ob, rule)
 	p.Notes = append(p.Notes, lists.Without(append(encryptionNotes(ob, key), note), []string{""})...)
-	c := op.Check(ctx, ob, p, ob.Goal.Artifacts.Versions)
+	if atOnce { // a leaked key must go, whatever still uses it
+		op.AcceptLoss = []string{baseline.All}
+	}
+	c := op.Review(ctx, apply.Rotating, ob, p)
 	if key == model.ServiceAccountKey && until.Phase() == model.OneKey { // a network plugin may have a token of the dropped key
 		if c.PodCheck = apply.PodsMustWork; atOnce {
 			c.PodCheck = apply.PodsMayFail
 		}
 	}
 	return c, nil
+}
+
+// isPending reports whether apply has work left. That includes the wait after the last stage of a run, which must not turn into the next
+// phase when the command is repeated, unless the rotation is urgent.
+func isPending(ob *observe.Observation, p plan.Plan, urgent bool) bool {
+	return !step.OnlyRecords(p) || (!urgent && len(baseline.StoredOn(ob)) > 0)
 }
 
 // encryptionNotes returns what the owner of an adopted cluster should know before its encryption configuration changes.

@@ -36,6 +36,11 @@ func (e *Engine) APIOn(ctx context.Context, ob *observe.Observation, id model.Ho
 	return e.env(ob, id).API(ctx)
 }
 
+// ThroughEndpoint returns a client that connects to the endpoint from a host.
+func (e *Engine) ThroughEndpoint(ob *observe.Observation, from model.HostID) (*kubeapi.Client, error) {
+	return e.observer.APIAt(e.observer.Hosts[from], EndpointFrom(ob, from), ob.ForQueries())
+}
+
 // EtcdOn returns a client for one host's etcd member.
 func (e *Engine) EtcdOn(ctx context.Context, ob *observe.Observation, id model.HostID) (*etcd.Client, error) {
 	return e.env(ob, id).EtcdOn(ctx, id)

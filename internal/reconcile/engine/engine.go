@@ -37,7 +37,7 @@ type Engine struct {
 	Reboots bool
 	// Source is where the cluster file came from. It is stored with the file.
 	Source revision.Source
-	Gate   *Gate // may be nil
+	Gates  []*Gate // in the order in which hosts pass them
 
 	observer collect.Observer
 	eyes     observer // the observer, behind an interface for tests

@@ -4,59 +4,78 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// Gate makes an upgrade wait after each host, or each batch of workers. It filters the planner's choice instead of the rules' proposals,
+// Gate makes a run wait after each host, or each batch of hosts. It filters the planner's choice instead of the rules' proposals,
 // so that a riskier step on another host never takes the place of one that waits.
 type Gate struct {
-	Mark  func(context.Context, model.HostID) error                       // called before a host is changed
-	Check func(context.Context, *observe.Observation, model.HostID) error // called afterwards, while no step is running
-	Pause func(after model.HostID) error                                  // if not nil, called once, before the second host
+	Applies func(plan.Step, *observe.Observation) bool
+	Mark    func(context.Context, *observe.Observation, []model.HostID) error // called before hosts are changed
+	// Check is called afterwards, while no step is running. If it returns remote.ErrNotYet, it is called again with a new observation.
+	Check func(context.Context, *observe.Observation, []model.HostID) error
+	Pause func(after model.HostID) error // if not nil, called once, before the second host
+	// Final, if not nil, selects the steps that wait for the check even on a marked host.
+	Final func(plan.Step) bool
+	// StopsAtFailure ends the run without a check if it has given up on a marked host.
+	StopsAtFailure bool
 	// Unchecked are the hosts that were marked and have not passed, including those of an earlier run. All others wait for them.
 	Unchecked []model.HostID
 
-	passed model.HostID // the last host that has passed
+	passed model.HostID              // the last host that has passed
+	tried  map[string][]model.HostID // by kind of step, the hosts that have taken it, apart from those that others depend on
+	idle   bool                      // Unchecked are only marked, and no step has started since
 }
 
-// Gated reports whether a step is subject to the Gate: it upgrades a running component, or changes a kubelet's settings.
-func Gated(a plan.About, have, want model.Cluster) bool {
+// Upgrades reports whether a step upgrades a running component, or changes a kubelet's settings.
+func Upgrades(a plan.About, have, want model.Cluster) bool {
 	is, desired := have.Hosts[a.Host], want.Hosts[a.Host]
 	for _, v := range []model.Component{model.Etcd, model.APIServer, model.ControllerManager, model.Scheduler, model.Kubelet} {
-		if a.Kind == "run-"+v.String() || a.Kind == "drain" && v == model.Kubelet {
+		if a.Kind == "run-"+v.String() || (a.Drains && v == model.Kubelet) {
 			return is.Runs(v) && precond.Changes(&is, &desired, v)
 		}
 	}
 	return a.Kind == "configure-kubelet" && is.Runs(model.Kubelet)
 }
 
-func gatedHosts(ob *observe.Observation, steps ...plan.Step) (ids []model.HostID) {
+// subject returns the hosts and the kinds of the steps that the gate applies to.
+func (g *Gate) subject(ob *observe.Observation, steps ...plan.Step) (ids []model.HostID, kinds []string) {
 	for _, s := range steps {
-		if a := s.About(); Gated(a, ob.Have, ob.Goal.Want) {
-			ids = lists.Add(ids, a.Host)
+		if g.Applies(s, ob) {
+			ids = lists.Add(ids, s.About().Host)
+			kinds = lists.Add(kinds, s.About().Kind)
 		}
 	}
-	return ids
+	return ids, kinds
 }
 
-// throughGate returns what may start instead of a stage, and whether passGate is due once nothing is running. A drained node is
-// finished before its check, even if the planner prefers a step that must wait.
-func (w *work) throughGate(ob *observe.Observation, st plan.Stage) (_ plan.Stage, due bool) {
-	if w.Gate == nil {
-		return st, false
+// throughGate returns what may start instead of a stage, and whether passGate is due once nothing is running. A drained node that stays
+// in the cluster is finished before its check, even if the planner prefers a step that must wait.
+func (w *work) throughGate(ob *observe.Observation, st plan.Stage) (next plan.Stage, due bool) {
+	next = st
+	var unchecked []model.HostID
+	for _, g := range slices.Backward(w.Gates) {
+		next = g.admit(ob, next)
+		unchecked = append(unchecked, g.Unchecked...)
 	}
-	next := w.Gate.admit(ob, st)
+
 	waits := len(next.Steps) < len(st.Steps)
 	if waits && len(next.Steps)+len(w.active) == 0 {
-		drained := lists.Where(w.Gate.Unchecked, func(id model.HostID) bool { return ob.Have.At(id).Node.Configured.Is(false) })
+		drained := lists.Where(unchecked, func(id model.HostID) bool {
+			node := ob.Have.Hosts[id].Node
+			cordoned := node.Drained.Is(true) || ob.API.Nodes[id].Leaving
+			return cordoned && node.Configured.Is(false) && ob.Goal.Want.Hosts[id].Roles.Node()
+		})
 		next, _ = plan.Next(ob.Have, ob.Goal.Want, onlyOn(drained, w.rules), nil)
 	}
-	return next, waits || len(w.Gate.Unchecked) > 0
+	return next, waits || len(unchecked) > 0
 }
 
 // onlyOn restricts rules to the steps on some hosts.
@@ -70,55 +89,112 @@ func onlyOn(ids []model.HostID, rules []plan.Rule) []plan.Rule {
 
 // admit returns the part of a stage that need not wait.
 func (g *Gate) admit(ob *observe.Observation, st plan.Stage) plan.Stage {
-	next, allowed := gatedHosts(ob, st.Steps...), g.Unchecked
+	next, kinds := g.subject(ob, st.Steps...)
+	allowed := g.Unchecked
 	switch {
 	case len(allowed) > 0, len(next) == 0, g.Pause != nil && g.passed != "":
-	case g.Pause != nil && st.Risk == plan.Safe:
+	case st.Risk != plan.Safe:
+		allowed = next
+	case g.Pause != nil:
 		allowed = next[:1]
 	default:
-		allowed = next
+		allowed = g.batch(ob, next, kinds)
 	}
-	if len(lists.Without(next, allowed)) == 0 {
-		return st
-	}
-	if st.Risk != plan.Safe { // its risk was assessed as a whole
+
+	checkIsDue := len(g.Unchecked) > 0 && !g.idle
+	steps := lists.Where(st.Steps, func(s plan.Step) bool {
+		if checkIsDue && g.Final != nil && g.Final(s) {
+			return false
+		}
+		return slices.Contains(allowed, s.About().Host) || !g.Applies(s, ob)
+	})
+	if len(steps) < len(st.Steps) && st.Risk != plan.Safe { // its risk was assessed as a whole
 		return plan.Stage{}
 	}
-	st.Steps = lists.Where(st.Steps, func(s plan.Step) bool { return len(lists.Without(gatedHosts(ob, s), allowed)) == 0 })
+	st.Steps = steps
 	return st
 }
 
-// enter marks the hosts of a stage that is about to start.
-func (g *Gate) enter(ctx context.Context, ob *observe.Observation, st plan.Stage) error {
-	if g == nil {
+// batch limits the hosts that the planner would change at once. One that others depend on goes alone. Beyond the operator's batch size,
+// only as many workers go together as have already taken the same steps.
+func (g *Gate) batch(ob *observe.Observation, ids []model.HostID, kinds []string) []model.HostID {
+	if id, found := lists.Find(ids, ob.Have.IsCritical); found {
+		return []model.HostID{id}
+	}
+	proven := slices.Min(lists.Map(kinds, func(kind string) int { return len(g.tried[kind]) }))
+	return ids[:min(len(ids), max(1, ob.Goal.Want.Batch, proven))]
+}
+
+// markTime is how long marking may take before the observation is too old to start a delicate stage.
+const markTime = 3 * time.Second
+
+// enterGates marks the hosts of a stage, and reports whether it may start without being planned again.
+func (w *work) enterGates(ctx context.Context, ob *observe.Observation, st plan.Stage) (bool, error) {
+	begun := time.Now()
+	for _, g := range w.Gates {
+		if err := g.mark(ctx, ob, st); err != nil {
+			return false, err
+		}
+	}
+	if delicate(st) && time.Since(begun) > markTime {
+		return false, nil
+	}
+
+	for _, g := range w.Gates {
+		g.start(ob, st)
+	}
+	return true, nil
+}
+
+func (g *Gate) mark(ctx context.Context, ob *observe.Observation, st plan.Stage) error {
+	ids, _ := g.subject(ob, st.Steps...)
+	ids = lists.Without(ids, g.Unchecked)
+	if len(ids) == 0 {
 		return nil
 	}
-	for _, id := range lists.Without(gatedHosts(ob, st.Steps...), g.Unchecked) {
-		if err := g.Mark(ctx, id); err != nil {
-			return err
-		}
-		g.Unchecked = append(g.Unchecked, id)
+
+	if err := g.Mark(ctx, ob, ids); err != nil {
+		return err
 	}
+	g.idle = len(g.Unchecked) == 0
+	g.Unchecked = append(g.Unchecked, ids...)
 	return nil
 }
 
-// passGate checks the current batch, or pauses if that is already done. Either can take long, so it then observes all hosts again.
+func (g *Gate) start(ob *observe.Observation, st plan.Stage) {
+	g.idle = false
+	if g.tried == nil {
+		g.tried = map[string][]model.HostID{}
+	}
+	for _, s := range st.Steps {
+		if a := s.About(); g.Applies(s, ob) && !ob.Have.IsCritical(a.Host) {
+			g.tried[a.Kind] = lists.Add(g.tried[a.Kind], a.Host)
+		}
+	}
+}
+
+// passGate checks the current batch at one gate, or pauses if all checks are done. Either can take long, so it then observes all hosts.
 func (w *work) passGate(ctx context.Context, ob *observe.Observation) (*observe.Observation, error) {
-	g := w.Gate
-	if len(g.Unchecked) == 0 {
+	g, checks := lists.Find(w.Gates, func(g *Gate) bool { return len(g.Unchecked) > 0 })
+	if !checks {
+		g, _ = lists.Find(w.Gates, func(g *Gate) bool { return g.Pause != nil })
 		if err := g.Pause(g.passed); err != nil {
 			return nil, errors.Join(w.gaveUp.err(), err)
 		}
 		g.Pause = nil
+		return w.Observe(ctx)
 	}
-	for _, id := range g.Unchecked {
-		if w.gaveUp[id] != nil { // it stays marked, to be checked once it is repaired
-			return nil, w.gaveUp.err()
-		}
-		if err := g.Check(ctx, ob, id); err != nil {
-			return nil, errors.Join(w.gaveUp.err(), err)
-		}
-		g.Unchecked, g.passed = lists.Without(g.Unchecked, []model.HostID{id}), id
+
+	failed := slices.ContainsFunc(g.Unchecked, func(id model.HostID) bool { return w.gaveUp[id] != nil })
+	if failed && g.StopsAtFailure { // it stays marked, to be checked once it is repaired
+		return nil, w.gaveUp.err()
+	}
+	switch err := g.Check(ctx, ob, g.Unchecked); {
+	case err == nil:
+		g.passed = g.Unchecked[len(g.Unchecked)-1]
+		g.Unchecked = nil
+	case !errors.Is(err, remote.ErrNotYet):
+		return nil, errors.Join(w.gaveUp.err(), err)
 	}
 	return w.Observe(ctx)
 }

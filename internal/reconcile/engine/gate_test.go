@@ -6,13 +6,18 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 	"quorate.dev/quorate/internal/reconcile/step/upgrade"
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // gatedUpgrade is a cluster whose kubelets are one minor version behind, and the marks on its hosts.
@@ -46,11 +51,12 @@ func (u *gatedUpgrade) left() []model.HostID {
 // run applies with a new engine, whose check fails for one host.
 func (u *gatedUpgrade) run(t *testing.T, failing model.HostID, pause func(model.HostID) error) error {
 	g := &Gate{Unchecked: slices.Clone(u.marked), Pause: pause}
-	g.Mark = func(_ context.Context, id model.HostID) error {
-		u.marked = lists.Add(u.marked, id)
+	g.Applies = func(s plan.Step, ob *observe.Observation) bool { return Upgrades(s.About(), ob.Have, ob.Goal.Want) }
+	g.Mark = func(_ context.Context, _ *observe.Observation, ids []model.HostID) error {
+		u.marked = lists.Add(u.marked, ids...)
 		return nil
 	}
-	g.Check = func(_ context.Context, ob *observe.Observation, id model.HostID) error {
+	check := func(ob *observe.Observation, id model.HostID) error {
 		if slices.Contains(u.left(), id) || !ob.Have.At(id).Node.Configured.Is(true) {
 			t.Errorf("%s is checked before it is back in service", id)
 		}
@@ -60,7 +66,10 @@ func (u *gatedUpgrade) run(t *testing.T, failing model.HostID, pause func(model.
 		u.marked, u.passed = lists.Without(u.marked, []model.HostID{id}), append(u.passed, id)
 		return nil
 	}
-	e := &Engine{eyes: u.world, rules: u.rules(), Gate: g}
+	g.Check = func(_ context.Context, ob *observe.Observation, ids []model.HostID) error {
+		return errors.Join(lists.Map(ids, func(id model.HostID) error { return check(ob, id) })...)
+	}
+	e := &Engine{eyes: u.world, rules: u.rules(), Gates: []*Gate{disruptionGate(passes), g}}
 	p, _, err := e.Plan(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -108,5 +117,97 @@ func TestNoPauseAfterTheLastHost(t *testing.T) {
 		if err := u.run(t, "", func(model.HostID) error { return errGate }); err != nil || len(u.passed) != 1 {
 			t.Errorf("%v passed: %v", u.passed, err)
 		}
+	})
+}
+
+func passes() error { return nil }
+
+// disruptionGate applies to the same steps as the comparison with a baseline.
+func disruptionGate(check func() error) *Gate {
+	return &Gate{
+		Applies: func(s plan.Step, ob *observe.Observation) bool { return plan.Disrupts(s, ob.Have) },
+		Final:   func(s plan.Step) bool { return s.About().Irreversible },
+		Mark:    func(context.Context, *observe.Observation, []model.HostID) error { return nil },
+		Check:   func(context.Context, *observe.Observation, []model.HostID) error { return check() },
+	}
+}
+
+func TestHarmfulRestartReachesOneBatch(t *testing.T) {
+	for _, v := range []model.Component{model.Etcd, model.APIServer, model.Scheduler, model.Containerd, model.Kubelet} {
+		synctest.Test(t, func(t *testing.T) {
+			u := newGatedUpgrade()
+			u.want.Batch = 1
+			running := lists.Where(u.truth.IDs(), func(id model.HostID) bool { return u.truth.At(id).Runs(v) })
+			for _, id := range running {
+				u.truth.Edit(id, func(h *model.Host) { h.Components[v].Running = model.Is("older") })
+			}
+
+			err := u.applyThrough(t, disruptionGate(func() error { return errGate }))
+
+			restarted := lists.Where(running, func(id model.HostID) bool { return !u.truth.Hosts[id].Components[v].Running.Is("older") })
+			if !errors.Is(err, errGate) || len(restarted) != 1 {
+				t.Errorf("%s restarted on %v: %v", v, restarted, err)
+			}
+		})
+	}
+}
+
+func TestRepairDoesNotWaitForAnUncheckedHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := newGatedUpgrade()
+		checks := 0
+		g := disruptionGate(func() error {
+			checks++
+			if checks > 1 {
+				return u.done()
+			}
+			u.truth.Edit("cp2", func(h *model.Host) { run.Pause(h, model.Scheduler) })
+			return remote.ErrNotYet
+		})
+		g.Unchecked = []model.HostID{"cp1"}
+
+		if err := u.applyThrough(t, g); err != nil || checks != 2 {
+			t.Errorf("%d checks: %v", checks, err)
+		}
+	})
+}
+
+func TestBatchesOfWorkersGrow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const cps, workers = "cp1 cp2 cp3", "w1 w2 w3 w4 w5 w6 w7"
+		w := simulated(1, cps, cps)
+		w.want = steptest.Want(cps, workers)
+		w.truth = steptest.Made(cps, workers)
+		for _, id := range w.truth.IDs() {
+			w.truth.Edit(id, func(h *model.Host) { h.Components[model.Kubelet].Running = model.Is("older") })
+		}
+		var sizes []int
+		g := disruptionGate(passes)
+		g.Mark = func(_ context.Context, _ *observe.Observation, ids []model.HostID) error {
+			sizes = append(sizes, len(ids))
+			return nil
+		}
+
+		if err := w.applyThrough(t, g); err != nil || !slices.Equal(sizes, []int{1, 1, 1, 1, 1, 2, 3}) {
+			t.Errorf("batches of %v: %v", sizes, err)
+		}
+	})
+}
+
+func TestRemovedHostIsCleanedUpOnlyAfterTheCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := simulated(1, "cp1", "cp1")
+		w.truth = steptest.Fresh(w.want, steptest.Made("cp1", "w1 w2"))
+
+		err := w.applyThrough(t, disruptionGate(func() error { return errGate }))
+		if h := w.truth.Hosts["w2"]; !errors.Is(err, errGate) || h.Clean.Is(true) {
+			t.Errorf("clean: %v: %v", h.Clean, err)
+		}
+
+		slow := disruptionGate(passes)
+		slow.Mark = func(ctx context.Context, _ *observe.Observation, _ []model.HostID) error {
+			return pause(ctx, time.Minute)
+		}
+		testenv.Check(t, w.applyThrough(t, slow), w.done())
 	})
 }

@@ -185,7 +185,14 @@ func (w *world) Disconnected(context.Context, model.HostID, error) {}
 
 // apply runs one apply, with the whole plan approved.
 func (w *world) apply(t *testing.T) error {
-	e := &Engine{eyes: w, rules: w.rules(), Events: func(ev Event) {
+	if !w.truth.Health().API { // there is no baseline to compare with
+		return w.applyThrough(t)
+	}
+	return w.applyThrough(t, disruptionGate(passes))
+}
+
+func (w *world) applyThrough(t *testing.T, gates ...*Gate) error {
+	e := &Engine{eyes: w, rules: w.rules(), Gates: gates, Events: func(ev Event) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if w.steady && strings.Contains(ev.Text, "lost quorum") {

@@ -183,7 +183,7 @@ func (w *work) begin(ctx context.Context, ob *observe.Observation, st plan.Stage
 	if err != nil {
 		return err
 	}
-	if err := w.Gate.enter(ctx, ob, st); err != nil {
+	if starts, err := w.enterGates(ctx, ob, st); !starts {
 		return err
 	}
 	ob = ob.Clone() // takeIn may edit the same observation again while the steps run

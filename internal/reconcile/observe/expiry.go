@@ -59,15 +59,20 @@ const (
 // Expiries lists the certificates on all reachable hosts that the cluster or its administrators depend on.
 func (o *Observation) Expiries(now time.Time) (all []Expiry) {
 	for _, id := range o.LoggedIn() {
-		h := hostExpiries{Observation: o, id: id, facts: o.Facts[id], now: now}
-		h.cas()
-		h.managed()
-		h.kubelet()
-		h.manual()
-		h.users()
-		all = append(all, h.found...)
+		all = append(all, o.ExpiriesOn(id, now)...)
 	}
 	return all
+}
+
+// ExpiriesOn lists those of one host, starting with the CAs.
+func (o *Observation) ExpiriesOn(id model.HostID, now time.Time) []Expiry {
+	h := hostExpiries{Observation: o, id: id, facts: o.Facts[id], now: now}
+	h.cas()
+	h.managed()
+	h.kubelet()
+	h.manual()
+	h.users()
+	return h.found
 }
 
 type hostExpiries struct {

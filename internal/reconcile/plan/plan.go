@@ -34,9 +34,11 @@ type About struct {
 
 // Disturbance is what a step does to its host, as far as Interim and Effect cannot express it.
 type Disturbance struct {
-	Reboots    bool // everything that runs there has to start again
-	RunsScript bool // anything may be restarted
-	MayRepair  bool // the host's faults may be gone before they matter, so the step checks them itself
+	Drains          bool // its pods are evicted
+	DeletesProxyPod bool // its kube-proxy pod is deleted
+	Reboots         bool // everything that runs there has to start again
+	RunsScript      bool // anything may be restarted
+	MayRepair       bool // the host's faults may be gone before they matter, so the step checks them itself
 }
 
 // Limit is a class of timeout for steps. The engine defines the durations.

@@ -33,7 +33,7 @@ func Rules() []plan.Rule {
 		each(endpoint.ReachRule),
 		each(upgrade.WakeRule),
 		leaderLast(run.SettingsFirst(run.InBatches(run.Rule))),
-		upgrade.DrainRule,
+		run.SettingsFirst(upgrade.DrainRule),
 		each(endpoint.AdminRule), each(endpoint.KubeletRule),
 		addons.Rule,
 		certs.PublishRule,

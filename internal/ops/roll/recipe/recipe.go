@@ -22,9 +22,10 @@ import (
 // Recipe is a script that changes one drained host. It can be repeated after an interruption.
 type Recipe struct {
 	Name, Summary string
-	Script        string // without the variables that For adds
-	GoBack        string // how to undo it on one host
-	Migrates      bool   // it changes what the goal of a host depends on
+	Script        string   // without the variables that For adds
+	GoBack        string   // how to undo it on one host
+	Migrates      bool     // it changes what the goal of a host depends on
+	Retires       []string // the services that need not run afterwards, as --accept-loss names them
 
 	binaries   []string // what it needs from the artifact store
 	newRuntime bool     // it changes the kubelet's CRI socket
@@ -51,7 +52,8 @@ var all = []Recipe{
 		GoBack: goBack("containerd-2"), binaries: []string{"containerd", "containerd-shim-runc-v2", "ctr"}},
 	{Name: "docker-to-containerd", Migrates: true,
 		Summary: "migrate the kubelet from Docker to containerd, with its images and mirrors", Script: docker,
-		GoBack: goBack("docker-to-containerd") + "; with kubeadm, also restore the Node's cri-socket annotation", newRuntime: true},
+		GoBack: goBack("docker-to-containerd") + "; with kubeadm, also restore the Node's cri-socket annotation", newRuntime: true,
+		Retires: []string{"service/docker", "service/cri-docker", "service/cri-dockerd"}},
 	{Name: "cgroup-v2", Migrates: true,
 		Summary: "boot with cgroup v2", Script: cgroup, GoBack: goBack("cgroup-v2")},
 }

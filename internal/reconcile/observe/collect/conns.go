@@ -108,6 +108,11 @@ func (o *Observer) API(_ context.Context, h host.Host, shared *pki.Shared) (*kub
 	return o.dials.api(h, o.seen(h).APIAddress(goal.LayoutOf(o.File)), shared)
 }
 
+// APIAt returns a client for an address as a host reaches it.
+func (o *Observer) APIAt(h host.Host, address string, shared *pki.Shared) (*kubeapi.Client, error) {
+	return o.dials.api(h, address, shared)
+}
+
 // seen returns the latest facts about a host.
 func (o *Observer) seen(h host.Host) inspect.Facts {
 	o.mu.Lock()

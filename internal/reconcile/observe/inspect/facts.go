@@ -41,6 +41,7 @@ type Facts struct {
 	StreamModule     string            // where nginx's stream module is, or will be installed
 	Marker           string            // the cluster's name in its marker file
 	PodsUnverified   bool              // an apply has changed the node, and has not verified its pods since
+	HasBaseline      bool              // what worked before a change to the host has not been seen to work since
 	CheckPending     bool              // an apply has begun to upgrade the host, and its --check has not passed since
 	Roll             string            // its copy of the record of the latest roll
 	Rolling          bool              // a roll is running its script or rebooting it
@@ -147,6 +148,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	f.StreamModule, f.ReadOnlyUsr = line("stream"), line("readonly") == "yes"
 	f.ResolvConf, f.Marker, f.MemberName = line("resolv"), line("marker"), memberName(frames["named"])
 	f.Bootstrapped, f.Data, f.PodsUnverified = line("bootstrapped") == "yes", line("data") == "yes", line("pods-unverified") == "yes"
+	f.HasBaseline = line("baseline") == "yes"
 	f.CheckPending = line("check-pending") == "yes"
 	f.Roll, f.Rolling = line("roll"), line("rolling") == "active"
 	f.ReadKubelet([]byte(frames["kubelet"]), time.Now())

@@ -26,6 +26,7 @@ frame "readonly"; [ -w /usr ] || echo yes
 frame "room"; stat -f -c '%a %S' $AT_STORE ${AT_STORE%/*/*} 2>/dev/null
 frame "marker"; show $AT_MARKER
 frame "check-pending"; [ ! -e $AT_CONFIG/check-pending ] || echo yes
+frame "baseline"; [ ! -e $AT_BASELINE ] || echo yes
 frame "pods-unverified"; [ ! -e $AT_CONFIG/pods-unverified ] || echo yes
 frame "roll"; show $AT_ROLL_RECORD
 frame "rolling"; [ ! -d $AT_ROLLS ] || systemctl is-active quorate-roll.service 2>/dev/null

@@ -76,7 +76,7 @@ func afterProxySwitch(have, want model.Cluster) error {
 
 func (s ConfigureProxy) About() plan.About {
 	return plan.About{Kind: "configure-proxy", Host: s.ID, Title: "update kube-proxy's settings", Why: s.is.Outdated,
-		Exclusive: "kube-proxy", ChangesObjects: true, Limit: plan.DownloadLimit}
+		Exclusive: "kube-proxy", ChangesObjects: true, Limit: plan.DownloadLimit, Disturbance: plan.Disturbance{DeletesProxyPod: true}}
 }
 
 func (s ConfigureProxy) Need(c model.Cluster) error {

@@ -92,7 +92,7 @@ func (s CopyKeys) Need(c model.Cluster) error {
 			return plan.OperatorError{Err: err}
 		}
 		if s.why != "" {
-			return errors.New("no reachable control plane node holds all of the cluster's keys: " + s.why)
+			return model.Problem{Check: model.FilesCheck, What: "no reachable control plane node holds all of the cluster's keys: " + s.why}
 		}
 		return errors.New("no reachable control plane node holds the cluster's keys")
 	}

@@ -22,7 +22,7 @@ type RestartProxy struct {
 
 func (s RestartProxy) About() plan.About {
 	return plan.About{Kind: "restart-proxy", Host: s.ID, Title: "restart the kube-proxy pod",
-		Why: "it still uses " + s.uses}
+		Why: "it still uses " + s.uses, Disturbance: plan.Disturbance{DeletesProxyPod: true}}
 }
 
 func (s RestartProxy) Need(c model.Cluster) error {

@@ -27,6 +27,7 @@ type Drain struct {
 
 func (s Drain) About() plan.About {
 	about := plan.About{Kind: "drain", Host: s.ID, Title: "drain", Why: whyLeaving, Limit: plan.DrainLimit, ChangesObjects: true}
+	about.Drains = true
 	if s.Upgrades {
 		about.Why = "its kubelet changes minor version"
 	}

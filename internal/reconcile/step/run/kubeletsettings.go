@@ -133,6 +133,9 @@ func SettingsFirst(rule plan.Rule) plan.Rule {
 		proceeds := first.Up() && first.LeftOut == "" && !settings.Harm.Exists() && next.othersServe(have) == nil &&
 			(settings.Unverified || first.Runs(model.Kubelet) && !(settings.Failing && settings.Due.IsEmpty()))
 		for i, s := range steps {
+			if proceeds && s.About().Drains { // the node would stay drained until all others have the settings
+				steps[i] = plan.Hold(s, next.awaited(have))
+			}
 			r, is := s.(Step)
 			if !is || !slices.Contains(r.Set, model.Kubelet) {
 				continue

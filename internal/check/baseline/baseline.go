@@ -1,0 +1,144 @@
+// Package baseline notes what works before hosts are disrupted, and waits until it works again. It knows no causes: it goes by
+// Kubernetes' own verdicts, and by using the cluster.
+//
+// Everything that it compares has a name, such as deployment/shop/cart. The names are stored on the hosts, and are the values of
+// --accept-loss, so they must not change.
+package baseline
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/types"
+
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/plain"
+	"quorate.dev/quorate/internal/util/wait"
+)
+
+// Baseline is what worked before a stage. It is stored on the stage's hosts.
+type Baseline struct {
+	Hosts   []model.HostID `json:"hosts"`
+	Changed []model.HostID `json:"changed"` // Hosts, and those of the run's earlier stages
+	File    string         `json:"file"`    // the digest of the cluster file
+	Leaving []model.HostID `json:"leaving"` // the hosts whose Node is being removed
+
+	Working   map[string][]string `json:"working"` // names, by the probe that reported them
+	Workloads workloads           `json:"workloads"`
+
+	deadline, reported time.Time
+}
+
+// Checker takes the baselines of one run, and compares the cluster with them.
+type Checker struct {
+	Engine   *engine.Engine
+	Path     string // where hosts store a baseline
+	Timeout  time.Duration
+	Accepted []string // the names whose loss the operator accepts, or "all"
+
+	// HostServices adds the services and mounts of a stage's hosts.
+	HostServices bool
+	// AcceptOutage lets the removal of a node take the last replica of a workload.
+	AcceptOutage bool
+	// NotReplaced are the controllers whose evicted pods do not return, according to the approved plan.
+	NotReplaced []types.UID
+
+	changed      []model.HostID
+	said         []string // names
+	controllers  results  // their latest result
+	kubeletTried bool
+}
+
+// Problem is something that does not work, or could not be checked.
+type Problem struct {
+	Name     string
+	Host     model.HostID // where it was checked, if that matters
+	Evidence string
+
+	needsPods bool // it is served by a workload
+
+	// The rest is for workloads.
+	owner       types.UID
+	pod         *pod // one that is not ready, if there is any
+	elsewhere   bool // the stage's hosts did not have that replica
+	noRoom      bool // the scheduler finds no node for it
+	removed     bool // its node is being removed
+	stillServes bool // another replica is ready
+}
+
+func (p Problem) String() string {
+	if p.Host != "" {
+		return plain.Line(fmt.Sprintf("%s on %s: %s", p.Name, p.Host, p.Evidence))
+	}
+	return plain.Line(p.Name + ": " + p.Evidence)
+}
+
+// attempts is how often Take repeats a query that fails.
+const attempts = 3
+
+// Take notes what works before some hosts are disrupted. A failure is only a warning, because the change may be the repair.
+func (c *Checker) Take(ctx context.Context, ob *observe.Observation, ids []model.HostID) *Baseline {
+	c.changed = lists.Add(c.changed, ids...)
+	b := &Baseline{Hosts: ids, Changed: slices.Clone(c.changed), File: c.Engine.Source.Digest, Working: map[string][]string{}}
+	b.Leaving = lists.Where(ob.Have.IDs(), func(id model.HostID) bool { return Leaves(ob, id) })
+
+	now := c.survey(ctx, ob, b, true)
+	for n := 1; n < attempts && now.err != nil && wait.Sleep(ctx, time.Second); n++ {
+		now = c.survey(ctx, ob, b, true)
+	}
+	if ctx.Err() != nil {
+		return b
+	}
+
+	if now.err != nil {
+		c.warnOnce(unchecked(podsName, "", now.err))
+	} else {
+		b.Workloads = noteWorkloads(now.cluster, ids)
+	}
+	for _, p := range now.probes {
+		if p.err != nil {
+			c.warnOnce(unchecked(p.name, p.host, p.err))
+			continue
+		}
+		b.Working[p.key()] = p.results.working()
+		if p.announces {
+			c.warnOnce(p.results.problems(p.host)...)
+		}
+	}
+	return b
+}
+
+func (c *Checker) warnOnce(problems ...Problem) {
+	for _, p := range problems {
+		if !slices.Contains(c.said, p.Name) {
+			c.said = append(c.said, p.Name)
+			c.Engine.Say("warning: before this stage, and so not waited for after it: %s", p)
+		}
+	}
+}
+
+func unchecked(name string, on model.HostID, err error) Problem {
+	return Problem{Name: name, Host: on, Evidence: "could not be checked: " + err.Error()}
+}
+
+// Broken returns what Kubernetes reports as not working. It only reads.
+func Broken(ctx context.Context, api *kubeapi.Client) ([]Problem, error) {
+	var now cluster
+	var aggregated, hooks results
+	var g errgroup.Group
+	g.Go(func() (err error) { now, err = readCluster(ctx, api); return err })
+	g.Go(func() (err error) { aggregated, err = apiServices(ctx, api.Raw); return err })
+	g.Go(func() (err error) { hooks, err = webhooks(ctx, api.Raw); return err })
+	err := g.Wait()
+
+	nodes := now.conditions(slices.Collect(maps.Keys(now.nodes)))
+	return slices.Concat(nodes.problems(""), aggregated.problems(""), hooks.problems(""), now.brokenWorkloads()), err
+}

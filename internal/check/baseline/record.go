@@ -1,0 +1,80 @@
+package baseline
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"slices"
+	"time"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// recordTime is the timeout for reading or writing the record on a host.
+const recordTime = 30 * time.Second
+
+// StoredOn returns the hosts that have a baseline of apply or rotate.
+func StoredOn(ob *observe.Observation) []model.HostID {
+	return lists.Where(ob.IDs(), func(id model.HostID) bool { return ob.Facts[id].HasBaseline && ob.Have.Hosts[id].Up() })
+}
+
+// Store writes a baseline to some of its hosts, so that a later run can compare with it. It only warns of a failure, because a host with
+// a full disk can still be repaired.
+func (c *Checker) Store(ctx context.Context, ob *observe.Observation, b *Baseline, ids []model.HostID) {
+	c.onEach(ctx, ob, ids, "store what works now, so only this run can compare with it", func(ctx context.Context, h host.Host) error {
+		text, err := json.Marshal(b)
+		if err != nil {
+			return err
+		}
+		_, err = h.WriteFiles(ctx, []host.File{{Path: c.Path, Content: text, Mode: 0o600, NoBackup: true}})
+		return err
+	})
+}
+
+// Remove undoes Store.
+func (c *Checker) Remove(ctx context.Context, ob *observe.Observation, ids []model.HostID) {
+	c.onEach(ctx, ob, ids, "remove "+c.Path+", so the next run repeats the comparison", func(ctx context.Context, h host.Host) error {
+		_, err := host.Output(ctx, h, host.Script{What: "remove the baseline", Text: `rm -f "$1"`, Args: []string{c.Path}})
+		return err
+	})
+}
+
+// Load returns the baseline that a host has stored, or nil if it has none that is usable.
+func (c *Checker) Load(ctx context.Context, ob *observe.Observation, id model.HostID) (*Baseline, error) {
+	ctx, cancel := context.WithTimeout(ctx, recordTime)
+	defer cancel()
+	text, err := c.host(ob, id).ReadFile(ctx, c.Path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	var b Baseline
+	if json.Unmarshal(text, &b) != nil || !slices.Contains(b.Hosts, id) {
+		c.Engine.Say("warning: %s: ignoring %s, which is damaged or from another host", id, c.Path)
+		c.Remove(ctx, ob, []model.HostID{id})
+		return nil, nil
+	}
+	c.changed = lists.Add(c.changed, b.Changed...)
+	return &b, nil
+}
+
+// onEach skips the hosts that are unreachable.
+func (c *Checker) onEach(ctx context.Context, ob *observe.Observation, ids []model.HostID, what string,
+	do func(context.Context, host.Host) error) {
+	limited, cancel := context.WithTimeout(ctx, recordTime)
+	defer cancel()
+	ids = lists.Where(ids, func(id model.HostID) bool { return ob.Have.Hosts[id].Up() })
+
+	host.Each(ids, func(_ int, id model.HostID) {
+		if err := do(limited, c.host(ob, id)); err != nil && ctx.Err() == nil {
+			c.Engine.Say("warning: %s: could not %s: %s", id, what, host.Reason(err, string(id)))
+		}
+	})
+}

@@ -1,0 +1,116 @@
+package baseline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"path"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+const (
+	dnsName      = "dns"
+	endpointName = "endpoint"
+	requestTime  = 3 * time.Second
+)
+
+type condition struct{ Type, Status, Reason, Message string }
+
+// apiServices returns the aggregated APIs. The built-in ones come and go with the version of Kubernetes.
+func apiServices(ctx context.Context, get kubeapi.Getter) (results, error) {
+	type apiService struct {
+		Metadata struct{ Name string }
+		Spec     struct{ Service *struct{} }
+		Status   struct{ Conditions []condition }
+	}
+	aggregated := func(s apiService) bool { return s.Spec.Service != nil }
+	all, err := kubeapi.List(ctx, get, "/apis/apiregistration.k8s.io/v1/apiservices", nil, aggregated)
+
+	found := results{}
+	for _, s := range all {
+		name := "apiservice/" + s.Metadata.Name
+		available, _ := lists.Find(s.Status.Conditions, func(c condition) bool { return c.Type == "Available" })
+		found[name] = ""
+		if available.Status != string(corev1.ConditionTrue) {
+			found[name] = "unavailable: " + available.Message
+		}
+	}
+	return found, err
+}
+
+func webhooks(ctx context.Context, get kubeapi.Getter) (results, error) {
+	all, err := kubeapi.Webhooks(ctx, get)
+
+	found := results{}
+	for _, w := range lists.Where(all, func(w kubeapi.Webhook) bool { return w.HasRules }) {
+		name := path.Join("webhook", w.Configuration, w.Name)
+		found[name] = ""
+		if !w.Available {
+			found[name] = "its Service " + w.Service + " has no ready endpoint"
+		}
+	}
+	return found, err
+}
+
+// dnsServer returns the address of cluster DNS, or "" if it has no Service.
+func dnsServer(ctx context.Context, get kubeapi.Getter) (string, error) {
+	found, err := kubeapi.List(ctx, get, "/api/v1/namespaces/kube-system/services", nil, func(s corev1.Service) bool {
+		isDNS := s.Name == "kube-dns" || s.Name == "coredns"
+		return isDNS && net.ParseIP(s.Spec.ClusterIP) != nil
+	})
+	if len(found) == 0 {
+		return "", err
+	}
+	return net.JoinHostPort(found[0].Spec.ClusterIP, "53"), nil
+}
+
+// tryDNS resolves a Service's name from a node, which also takes the node's Service routing and the pod network. SSH forwards only TCP.
+func tryDNS(ctx context.Context, from host.Dialer, server func() (string, error), domain string) (results, error) {
+	address, err := server()
+	if address == "" {
+		return nil, err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	defer cancel()
+	resolver := net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		conn, err := from.Dial(ctx, "tcp", address)
+		if err == nil {
+			context.AfterFunc(ctx, func() { _ = conn.Close() }) // a forwarded connection has no deadlines
+		}
+		return conn, err
+	}}
+
+	name := "kubernetes.default.svc." + strings.TrimSuffix(domain, ".") + "."
+	_, err = resolver.LookupIPAddr(ctx, name)
+	if failed, ok := errors.AsType[*net.DNSError](err); ok { // its own text names this machine's name server
+		return results{dnsName: fmt.Sprintf("a query for %s to %s over TCP failed: %s", name, address, failed.Err)}, nil
+	}
+	return results{dnsName: ""}, err
+}
+
+// tryEndpoint sends a request through the endpoint from a node, on a new connection.
+func (c *Checker) tryEndpoint(ctx context.Context, ob *observe.Observation, from model.HostID) (results, error) {
+	api, err := c.Engine.ThroughEndpoint(ob, from)
+	if err != nil {
+		return nil, err
+	}
+	defer api.Close()
+
+	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	defer cancel()
+	if _, err := api.Raw(ctx, "/api/v1/namespaces/kube-system", nil); err != nil {
+		return results{endpointName: err.Error()}, nil
+	}
+	return results{endpointName: ""}, nil
+}

@@ -1,0 +1,217 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"quorate.dev/quorate/internal/check/baseline"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// Checker returns what compares the cluster with its state before each stage. Hosts store that state at the given path.
+func (c *Change) Checker(path string) *baseline.Checker {
+	return &baseline.Checker{Engine: c.op.Engine, Path: path, Timeout: cmp.Or(c.op.ReadyTimeout, baseline.Timeout),
+		Accepted: c.op.AcceptLoss, AcceptOutage: c.op.AcceptOutage, NotReplaced: c.notReplaced}
+}
+
+func canQuery(ob *observe.Observation) bool {
+	return ob.API.Err == nil && ob.ForQueries() != nil && len(ob.Have.Serving()) > 0
+}
+
+// repairs reports whether the change has to reach all hosts before the cluster can work again. It then waits for nothing on the way.
+func (c *Change) repairs() bool {
+	have := c.Seen.Have
+	if c.recovers() || slices.ContainsFunc(have.IDs(), func(id model.HostID) bool { return have.Hosts[id].Move.Active() }) {
+		return true
+	}
+
+	resumes := len(baseline.StoredOn(c.Seen)) > 0 // that run may have been killed while it restarted the only API server
+	down := !resumes && (!canQuery(c.Seen) || have.Writes.Fail())
+	return (down || c.renewsExpired()) && !c.drainsRemainingNode()
+}
+
+func (c *Change) renewsExpired() bool {
+	now := time.Now()
+	expired := func(e observe.Expiry) bool { return e.Kind == observe.ManagedExpiry && now.After(e.NotAfter) }
+	return c.Seen.Have.ExpiredCA.Essential || c.plan.Any(func(s plan.Step, before model.Cluster) bool {
+		id := s.About().Host
+		after := before.Only(id)
+		s.Effect(&after)
+		renews := !model.Same(before.Hosts[id].Certs, after.Hosts[id].Certs) && !baseline.Leaves(c.Seen, id)
+		return renews && slices.ContainsFunc(c.Seen.ExpiriesOn(id, now), expired)
+	})
+}
+
+func (c *Change) drainsRemainingNode() bool {
+	return c.plan.Any(func(s plan.Step, _ model.Cluster) bool {
+		return s.About().Drains && !baseline.Leaves(c.Seen, s.About().Host)
+	})
+}
+
+// uncompared returns the hosts that an earlier run has disrupted without seeing everything work again.
+func (c *Change) uncompared() []model.HostID {
+	ids := baseline.StoredOn(c.Seen)
+	if len(ids) == 0 || c.repairs() {
+		return nil
+	}
+	return ids
+}
+
+// comparison holds the baselines that a run has yet to return to.
+type comparison struct {
+	*baseline.Checker
+	current   []*baseline.Baseline // the next stage waits for these
+	postponed []*baseline.Baseline // only a stage on further hosts does, and the end of the run
+}
+
+// compared runs change, which waits after each disruptive stage until what worked before works again.
+func (c *Change) compared(ctx context.Context, change func() error) error {
+	e := c.op.Engine
+	e.Gates = nil
+	m := &comparison{Checker: c.Checker(c.Seen.Goal.Layout.Own.Baseline())}
+	if c.recovers() { // they describe the cluster before its loss
+		m.Remove(ctx, c.Seen, baseline.StoredOn(c.Seen))
+	}
+	if c.repairs() {
+		return change()
+	}
+
+	if err := m.resume(ctx, c); err != nil {
+		return err
+	}
+	e.Gates = []*engine.Gate{{Applies: c.disrupts, Final: c.endsWayBack, Mark: m.take, Check: m.compare, Unchecked: hostsOf(m.current)}}
+
+	err := change()
+	if err != nil && !errors.As(err, new(engine.DeferredError)) {
+		return err
+	}
+	return cmp.Or(m.finish(ctx, e.LastObserved()), err)
+}
+
+// endsWayBack selects the cleanup of a host, and the end of a rotation. The other irreversible steps are repairs.
+func (c *Change) endsWayBack(s plan.Step) bool {
+	a := s.About()
+	return a.Irreversible && (c.purpose == Rotating || baseline.Leaves(c.Seen, a.Host))
+}
+
+// disrupts leaves out the hosts that are down or that this run adds, because nothing worked on them before.
+func (c *Change) disrupts(s plan.Step, ob *observe.Observation) bool {
+	id := s.About().Host
+	planned := c.Seen.Have.Hosts[id]
+	isNew := planned.Up() && c.Seen.Facts[id].Marker == "" && !planned.Origin.Found()
+	return !isNew && ob.Have.Hosts[id].Up() && plan.Disrupts(s, ob.Have)
+}
+
+// resume loads the baselines of earlier runs. A cluster file that was changed since may be the repair, so it goes first on the hosts
+// that those runs changed, unless it would take more replicas down.
+func (m *comparison) resume(ctx context.Context, c *Change) error {
+	for _, id := range c.uncompared() {
+		if slices.Contains(hostsOf(m.current, m.postponed), id) {
+			continue
+		}
+		b, err := m.Load(ctx, c.Seen, id)
+		switch {
+		case err != nil:
+			return err
+		case b == nil:
+		case b.File != m.Engine.Source.Digest && !c.drainsRemainingNode():
+			m.postponed = append(m.postponed, b)
+		default:
+			m.current = append(m.current, b)
+		}
+	}
+	return nil
+}
+
+func (m *comparison) take(ctx context.Context, ob *observe.Observation, ids []model.HostID) error {
+	if len(ob.Have.Serving()) == 0 || ob.ForQueries() == nil {
+		return nil
+	}
+	if err := m.contain(ctx, ob, ids); err != nil {
+		return err
+	}
+
+	b := m.Take(ctx, ob, ids)
+	m.Store(ctx, ob, b, lists.Without(ids, hostsOf(m.postponed)))
+	m.current = append(m.current, b)
+	return ctx.Err()
+}
+
+// contain keeps a change whose comparison was postponed from reaching further hosts, unless the control plane needs repair. The planner
+// already protects that from a second loss.
+func (m *comparison) contain(ctx context.Context, ob *observe.Observation, next []model.HostID) error {
+	isWorker := func(id model.HostID) bool { return !ob.Have.IsCritical(id) }
+	degraded := slices.ContainsFunc(ob.Have.Critical(), func(id model.HostID) bool { return !ob.Have.Hosts[id].Up() })
+
+	for _, b := range slices.Clone(m.postponed) {
+		switch lost := outOfReach(ob, b); {
+		case lost && slices.ContainsFunc(b.Hosts, isWorker) && slices.ContainsFunc(next, isWorker):
+			return fmt.Errorf("%s could not be queried after the change, so no other worker gets it; if the change is not the cause, "+
+				"repeat the command to continue with the others", plan.Hosts(b.Hosts))
+		case lost, degraded, len(lists.Without(next, b.Changed)) == 0:
+			continue
+		}
+
+		err := m.Compare(ctx, ob, b)
+		for errors.Is(err, remote.ErrNotYet) { // steps may be running, so this is no time for a full observation
+			err = m.Compare(ctx, ob, b)
+		}
+		if err != nil {
+			return err
+		}
+		m.Remove(ctx, ob, b.Hosts)
+		m.postponed = lists.Without(m.postponed, []*baseline.Baseline{b})
+	}
+	return nil
+}
+
+// compare postpones a baseline while the API or all of its hosts are lost, because the next steps may be the repair.
+func (m *comparison) compare(ctx context.Context, ob *observe.Observation, _ []model.HostID) error {
+	for ; len(m.current) > 0; m.current = m.current[1:] {
+		b := m.current[0]
+		if outOfReach(ob, b) {
+			m.postponed = append(m.postponed, b)
+			continue
+		}
+		if err := m.Compare(ctx, ob, b); err != nil {
+			return err
+		}
+		m.Remove(ctx, ob, lists.Without(b.Hosts, hostsOf(m.postponed)))
+	}
+	return nil
+}
+
+func (m *comparison) finish(ctx context.Context, ob *observe.Observation) error {
+	for _, b := range slices.Concat(m.current, m.postponed) {
+		if outOfReach(ob, b) {
+			m.Engine.Say("warning: %s: could not check that what worked before works again; the next apply does", plan.Hosts(b.Hosts))
+			continue
+		}
+		if err := m.Await(ctx, ob, b); err != nil {
+			return err
+		}
+		m.Remove(ctx, ob, b.Hosts)
+	}
+	return nil
+}
+
+func outOfReach(ob *observe.Observation, b *baseline.Baseline) bool {
+	accountedFor := func(id model.HostID) bool { return ob.Have.Hosts[id].Up() || baseline.Leaves(ob, id) }
+	return len(ob.Have.Serving()) == 0 || ob.ForQueries() == nil || !slices.ContainsFunc(b.Hosts, accountedFor)
+}
+
+func hostsOf(baselines ...[]*baseline.Baseline) (ids []model.HostID) {
+	for _, b := range slices.Concat(baselines...) {
+		ids = lists.Add(ids, b.Hosts...)
+	}
+	return ids
+}

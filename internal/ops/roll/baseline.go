@@ -1,0 +1,38 @@
+package roll
+
+import (
+	"context"
+	"path"
+	"slices"
+
+	"quorate.dev/quorate/internal/check/baseline"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/plan"
+)
+
+// newChecker keeps the baselines in the roll's own directory, so that they do not hold up an apply that repairs a cordoned node.
+func (r *Roll) newChecker() *baseline.Checker {
+	c := r.Change.Checker(path.Join(r.dir(), "baseline.json"))
+	c.HostServices = true
+	c.Accepted = slices.Concat(c.Accepted, r.Recipe.Retires)
+	return c
+}
+
+// compare waits for what worked before the stage. A resumed roll reads that from the hosts, which are back by now.
+func (r *Roll) compare(ctx context.Context, ids []model.HostID) (err error) {
+	for _, id := range ids {
+		if r.before == nil && err == nil {
+			r.before, err = r.checker.Load(ctx, r.seen, id)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if r.before == nil {
+		r.Engine.Say("warning: %s: found no record of what worked before, so workloads and services are not compared", plan.Hosts(ids))
+		return nil
+	}
+
+	r.before.Hosts = ids // one may have left the file since
+	return r.report("compare", "wait for what worked before", ids, func(func(error)) error { return r.checker.Await(ctx, r.seen, r.before) })
+}
