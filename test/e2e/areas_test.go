@@ -27,6 +27,7 @@ var (
 	sshClient   = area{"internal/node/host/"}
 	rolling     = area{"internal/ops/roll/", "internal/ops/gate/"}
 	recipes     = area{"internal/ops/roll/recipe/"}
+	patroni     = area{"test/e2e/patroni", "test/e2e/postgres", "test/e2e/testdata/patroni"}
 	labs        = area{"internal/lab/"}
 	demo        = area{"internal/lab/", "Makefile", "hack/setup.sh", "hack/demo"}
 	accepting   = area{"internal/ops/acceptance/", "internal/cli/acceptance"}

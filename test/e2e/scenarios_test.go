@@ -116,6 +116,17 @@ var scenarios = []scenario{
 	{"units-ca-key", inRelease, 80, hosts(2, 0), nil, testConvertUnitsCAKey, handWritten},
 	{"units-expired", inRelease, 60, hosts(1, 1), nil, testExpiredUnits, handWritten},
 
+	// What worked before a change works after it: operators' mistakes, and PostgreSQL under writes.
+	{"harmful-changes", inRelease, 1200, kubeadmUpgraded, nil, testHarmfulChanges, rolling},
+	{"patroni-roll", inRelease, 600, patroniOutdated, patroniOutdated, testPatroniRoll, patroni},
+	{"patroni-upgrade", inRelease, 400, patroniOutdated, patroniUpgraded, testPatroniUpgrade, patroni},
+	{"patroni-renew", inRelease, 120, patroniUpgraded, patroniUpgraded, testPatroniRenew, patroni},
+	{"patroni-api-loss", inRelease, 90, patroniUpgraded, patroniUpgraded, testPatroniAPILoss, patroni},
+	{"patroni-budget-roll", inRelease, 300, patroniUpgraded, patroniUpgraded, withPatroniBudget(testPatroniRoll), patroni},
+	{"patroni-budget-renew", inRelease, 120, patroniUpgraded, patroniUpgraded, withPatroniBudget(testPatroniRenew), patroni},
+	{"patroni-budget-api-loss", inRelease, 90, patroniUpgraded, patroniUpgraded, withPatroniBudget(testPatroniAPILoss), patroni},
+	{"patroni-budget-upgrade", inRelease, 700, patroniOutdated, patroniUpgraded, withPatroniBudget(testPatroniUpgrade), patroni},
+
 	// Clusters with the layout of KubeKey. Unlike Kubespray's, this life grows from a node that quorate has not upgraded.
 	{"kubekey-grow", inRelease, 180, kubekey.adopted, kubekey.grown, testInstallerGrow, installers},
 	{"kubekey-restore", inRelease, 150, kubekey.grown, kubekey.grown, testInstallerRestore, installers},
@@ -314,6 +325,7 @@ var scenarios = []scenario{
 	{"bench-adopt", benchmark, 150, hosts(3, 2).on(upgradeFrom), nil, testAdoptFigures, nil},
 	{"bench-adopt-change", benchmark, 300, kubekey.adopted, nil, testInstallerFigures, nil},
 	{"bench-roll", benchmark, 360, hosts(3, 2).created(), nil, testRollFigures, nil},
+	{"bench-patroni", benchmark, 840, patroniUpgraded, nil, testPatroniFigures, patroni},
 	{"bench-haproxy", benchmark, 110, hosts(1, 1, "--load-balancers", "2"), nil, testHAProxy, nil},
 	{"bench-lb-kinds", benchmark, 300, hosts(3, 1, "--load-balancers", "2"), nil, testKinds, nil},
 	{"bench-drill-all", benchmark, 2700, drillable, nil, testDrillAll, nil},
