@@ -88,7 +88,7 @@ func (u unit) isDaemon() bool {
 
 // hasCompleted reports whether a stopped service has run since the boot, or starts on demand.
 func (u unit) hasCompleted() bool {
-	ran := cmp.Or(u["ExecMainStartTimestampMonotonic"], "0") != "0" && u["Result"] == "success"
+	ran := cmp.Or(u["InactiveExitTimestampMonotonic"], "0") != "0" && u["Result"] == "success"
 	onDemand := u["Type"] == "dbus" || u["TriggeredBy"] != ""
 	return ran || (onDemand && u["UnitFileState"] == "enabled")
 }

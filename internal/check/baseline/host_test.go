@@ -28,7 +28,8 @@ func TestServices(t *testing.T) {
 		"a script stopped it":    {unit: "UnitFileState=enabled", after: stopped, boot: "1"},
 		"a timer had started it": {unit: "UnitFileState=static", after: stopped, boot: "2"},
 		"a socket starts it":     {unit: "UnitFileState=disabled TriggeredBy=x.socket", after: stopped, boot: "2"},
-		"it has done its work":   {unit: "UnitFileState=enabled", after: stopped + " Result=success ExecMainStartTimestampMonotonic=7", boot: "2"},
+		"it has done its work": {unit: "UnitFileState=enabled", after: stopped + " Result=success InactiveExitTimestampMonotonic=7",
+			boot: "2"},
 	} {
 		show := func(state string) string { return strings.ReplaceAll("Id=x.service "+tc.unit+" "+state, " ", "\n") }
 		got := lostOnHost(hostResults("1", show("ActiveState=active"), "", nil), func(worked []string) results {

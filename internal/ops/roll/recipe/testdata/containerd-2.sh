@@ -33,7 +33,7 @@ goes_back
 program bin/dpkg-query
 program bin/dpkg-divert '[ "$1" != --listpackage ] || echo LOCAL'
 exits 0
-env PATH="$ROOT/bin" AT_STATE=var/lib/quorate AT_UNITS=units AT_STOPPED=units AT_PROGRAMS=opt AT_STORE=opt \
+env PATH="${ROOT:?}/bin" AT_STATE=var/lib/quorate AT_UNITS=units AT_STOPPED=units AT_PROGRAMS=opt AT_STORE=opt \
 	sh "$(dirname "${cases:?}")/../../../leave/survey.sh" >survey
 has survey "keep the dpkg diversion of $ROOT/usr/bin/containerd,"
 program usr/bin/containerd.distrib 'echo containerd 2.1.0 patched'

@@ -55,7 +55,7 @@ done
 # The real apt-get, confined to this root, refuses a suite that has become the next release.
 command -v apt-get >/dev/null || exit 0
 mkdir -p etc/apt/apt.conf.d etc/apt/preferences.d var/lib/apt/lists/partial var/cache/apt/archives/partial
-write apt.conf "Dir \"$ROOT\";" "Dir::State::status \"$ROOT/status\";" 'APT::Sandbox::User "root";'
+write apt.conf "Dir \"${ROOT:?}\";" "Dir::State::status \"$ROOT/status\";" 'APT::Sandbox::User "root";'
 write status 'Package: base' 'Status: install ok installed' 'Version: 1' 'Architecture: all'
 write etc/apt/sources.list "deb [trusted=yes] copy:$ROOT/repo ./"
 program bin/apt-get "PATH='$PATH' APT_CONFIG=$ROOT/apt.conf exec apt-get \"\$@\""
