@@ -185,7 +185,7 @@ func (w *world) Disconnected(context.Context, model.HostID, error) {}
 
 // apply runs one apply, with the whole plan approved.
 func (w *world) apply(t *testing.T) error {
-	if !w.truth.Health().API { // there is no baseline to compare with
+	if !w.truth.Health().API || w.want.Survivor != "" { // as in package apply, a creation and a recovery have no gate
 		return w.applyThrough(t)
 	}
 	return w.applyThrough(t, disruptionGate(passes))
