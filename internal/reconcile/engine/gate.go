@@ -117,7 +117,15 @@ func (g *Gate) admit(ob *observe.Observation, st plan.Stage) plan.Stage {
 
 // batch limits the hosts that the planner would change at once. One that others depend on goes alone. Beyond the operator's batch size,
 // only as many workers go together as have already taken the same steps.
+//
+// A removed host that nothing depends on goes first. It would otherwise get the pods of other drains, which may not work there, and its
+// own drain would wait for those.
 func (g *Gate) batch(ob *observe.Observation, ids []model.HostID, kinds []string) []model.HostID {
+	removed := lists.Where(ids, func(id model.HostID) bool { return ob.Goal.Want.Hosts[id].Roles == 0 && !ob.Have.IsCritical(id) })
+	if len(removed) > 0 {
+		ids = removed
+	}
+
 	if id, found := lists.Find(ids, ob.Have.IsCritical); found {
 		return []model.HostID{id}
 	}

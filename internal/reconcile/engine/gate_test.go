@@ -211,3 +211,22 @@ func TestRemovedHostIsCleanedUpOnlyAfterTheCheck(t *testing.T) {
 		testenv.Check(t, w.applyThrough(t, slow), w.done())
 	})
 }
+
+func TestRemovedWorkerGoesBeforeOtherDrains(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := simulated(1, "cp1", "cp1")
+		w.truth = steptest.Fresh(w.want, steptest.Made("cp1 cp2 cp3", "w1 w2"))
+		var order []model.HostID
+		g := disruptionGate(passes)
+		g.Mark = func(_ context.Context, _ *observe.Observation, ids []model.HostID) error {
+			order = append(order, ids...)
+			return nil
+		}
+
+		testenv.Check(t, w.applyThrough(t, g), w.done())
+
+		if order[0] != "w2" {
+			t.Errorf("the hosts were disrupted in the order %v", order)
+		}
+	})
+}
