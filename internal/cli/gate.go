@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -27,10 +29,30 @@ func gateFlags(cmd *cobra.Command, op *apply.Operation, what string) {
 // lossFlags adds the flags for the comparison with what worked before each stage.
 func lossFlags(cmd *cobra.Command, op *apply.Operation) {
 	f := cmd.Flags()
-	f.DurationVar(&op.ReadyTimeout, "ready-timeout", baseline.Timeout, "how long to wait after each host for what worked before")
+	op.ReadyTimeout = baseline.Timeout
+	f.Var((*positiveDuration)(&op.ReadyTimeout), "ready-timeout", "how long to wait after each host for what worked before")
 	f.StringSliceVar(&op.AcceptLoss, "accept-loss", nil, "continue even if these stop working, such as deployment/shop/cart, or all")
 	markRepeated(cmd, "ready-timeout", "accept-loss")
 }
+
+// positiveDuration is the value of a flag.
+type positiveDuration time.Duration
+
+func (d *positiveDuration) Set(text string) error {
+	value, err := time.ParseDuration(text)
+	if err != nil {
+		return err
+	}
+	if value <= 0 {
+		return errors.New("must be positive")
+	}
+
+	*d = positiveDuration(value)
+	return nil
+}
+
+func (d *positiveDuration) String() string { return time.Duration(*d).String() }
+func (d *positiveDuration) Type() string   { return "duration" }
 
 func markRepeated(cmd *cobra.Command, flags ...string) {
 	for _, name := range flags {

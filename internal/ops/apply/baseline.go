@@ -156,7 +156,7 @@ func (m *comparison) contain(ctx context.Context, ob *observe.Observation, next 
 		switch lost := outOfReach(ob, b); {
 		case lost && slices.ContainsFunc(b.Hosts, isWorker) && slices.ContainsFunc(next, isWorker):
 			return fmt.Errorf("%s could not be queried after the change, so no other worker gets it; if the change is not the cause, "+
-				"repeat the command to continue with the others", plan.Hosts(b.Hosts))
+				"run `quorate apply` to continue with the others", plan.Hosts(b.Hosts))
 		case lost, degraded, len(lists.Without(next, b.Changed)) == 0:
 			continue
 		}
