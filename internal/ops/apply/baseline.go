@@ -13,7 +13,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -35,7 +35,7 @@ func (c *Change) repairs() bool {
 	}
 
 	resumes := len(baseline.StoredOn(c.Seen)) > 0 // that run may have been killed while it restarted the only API server
-	down := !resumes && (!canQuery(c.Seen) || have.Writes.Fail())
+	down := have.Writes.NoSpace || (!resumes && !canQuery(c.Seen))
 	return (down || c.renewsExpired()) && !c.drainsRemainingNode()
 }
 
@@ -69,6 +69,7 @@ func (c *Change) uncompared() []model.HostID {
 // comparison holds the baselines that a run has yet to return to.
 type comparison struct {
 	*baseline.Checker
+	change    *Change
 	current   []*baseline.Baseline // the next stage waits for these
 	postponed []*baseline.Baseline // only a stage on further hosts does, and the end of the run
 }
@@ -77,7 +78,7 @@ type comparison struct {
 func (c *Change) compared(ctx context.Context, change func() error) error {
 	e := c.op.Engine
 	e.Gates = nil
-	m := &comparison{Checker: c.Checker(c.Seen.Goal.Layout.Own.Baseline())}
+	m := &comparison{Checker: c.Checker(c.Seen.Goal.Layout.Own.Baseline()), change: c}
 	if c.recovers() { // they describe the cluster before its loss
 		m.Remove(ctx, c.Seen, baseline.StoredOn(c.Seen))
 	}
@@ -85,10 +86,11 @@ func (c *Change) compared(ctx context.Context, change func() error) error {
 		return change()
 	}
 
-	if err := m.resume(ctx, c); err != nil {
+	if err := m.resume(ctx); err != nil {
 		return err
 	}
-	e.Gates = []*engine.Gate{{Applies: c.disrupts, Final: c.endsWayBack, Mark: m.take, Check: m.compare, Unchecked: hostsOf(m.current)}}
+	e.Gates = []*engine.Gate{{Applies: c.disrupts, Final: c.endsWayBack, Mark: m.take, Check: m.compare,
+		Waits: m.waits, CatchUp: m.catchUp, Unchecked: hostsOf(m.current)}}
 
 	err := change()
 	if err != nil && !errors.As(err, new(engine.DeferredError)) {
@@ -100,7 +102,18 @@ func (c *Change) compared(ctx context.Context, change func() error) error {
 // endsWayBack selects the cleanup of a host, and the end of a rotation. The other irreversible steps are repairs.
 func (c *Change) endsWayBack(s plan.Step) bool {
 	a := s.About()
-	return a.Irreversible && (c.purpose == Rotating || baseline.Leaves(c.Seen, a.Host))
+	if c.purpose == Rotating {
+		return a.Irreversible || a.Kind == certs.DropKey
+	}
+	return a.Irreversible && baseline.Leaves(c.Seen, a.Host) && !c.abandonsPods(a.Host)
+}
+
+// abandonsPods reports whether a node is removed without a drain, because its kubelet is down. Its containers run until the cleanup,
+// which must therefore come before the garbage collector has their pods replaced.
+func (c *Change) abandonsPods(id model.HostID) bool {
+	h := c.Seen.Have.At(id)
+	undrained := h.Node.Registered.Is(true) && !h.Node.Drained.Is(true)
+	return baseline.Leaves(c.Seen, id) && h.Up() && undrained && !h.Runs(model.Kubelet)
 }
 
 // disrupts leaves out the hosts that are down or that this run adds, because nothing worked on them before.
@@ -108,12 +121,14 @@ func (c *Change) disrupts(s plan.Step, ob *observe.Observation) bool {
 	id := s.About().Host
 	planned := c.Seen.Have.Hosts[id]
 	isNew := planned.Up() && c.Seen.Facts[id].Marker == "" && !planned.Origin.Found()
-	return !isNew && ob.Have.Hosts[id].Up() && plan.Disrupts(s, ob.Have)
+	cannotWait := s.About().Irreversible && c.abandonsPods(id)
+	return !isNew && !cannotWait && ob.Have.Hosts[id].Up() && plan.Disrupts(s, ob.Have)
 }
 
 // resume loads the baselines of earlier runs. A cluster file that was changed since may be the repair, so it goes first on the hosts
 // that those runs changed, unless it would take more replicas down.
-func (m *comparison) resume(ctx context.Context, c *Change) error {
+func (m *comparison) resume(ctx context.Context) error {
+	c := m.change
 	for _, id := range c.uncompared() {
 		if slices.Contains(hostsOf(m.current, m.postponed), id) {
 			continue
@@ -136,9 +151,6 @@ func (m *comparison) take(ctx context.Context, ob *observe.Observation, ids []mo
 	if len(ob.Have.Serving()) == 0 || ob.ForQueries() == nil {
 		return nil
 	}
-	if err := m.contain(ctx, ob, ids); err != nil {
-		return err
-	}
 
 	b := m.Take(ctx, ob, ids)
 	m.Store(ctx, ob, b, lists.Without(ids, hostsOf(m.postponed)))
@@ -146,26 +158,43 @@ func (m *comparison) take(ctx context.Context, ob *observe.Observation, ids []mo
 	return ctx.Err()
 }
 
-// contain keeps a change whose comparison was postponed from reaching further hosts, unless the control plane needs repair. The planner
-// already protects that from a second loss.
-func (m *comparison) contain(ctx context.Context, ob *observe.Observation, next []model.HostID) error {
-	isWorker := func(id model.HostID) bool { return !ob.Have.IsCritical(id) }
-	degraded := slices.ContainsFunc(ob.Have.Critical(), func(id model.HostID) bool { return !ob.Have.Hosts[id].Up() })
+func (m *comparison) waits(s plan.Step, ob *observe.Observation) bool {
+	return slices.ContainsFunc(m.postponed, func(b *baseline.Baseline) bool { return m.holds(b, s, ob) })
+}
 
+// holds reports whether a step waits for a postponed baseline. The change must not reach further hosts, unless the control plane needs
+// repair; the planner already protects that from a second loss.
+func (m *comparison) holds(b *baseline.Baseline, s plan.Step, ob *observe.Observation) bool {
+	a := s.About()
+	isWorker := func(id model.HostID) bool { return !ob.Have.IsCritical(id) }
+	stays := func(id model.HostID) bool { return !baseline.Leaves(ob, id) }
+	switch {
+	case len(ob.Have.Serving()) == 0 || ob.ForQueries() == nil:
+		return false
+	case outOfReach(ob, b):
+		return m.change.disrupts(s, ob) && isWorker(a.Host) && slices.ContainsFunc(b.Hosts, isWorker)
+	case slices.Contains(b.Hosts, a.Host):
+		return m.change.endsWayBack(s)
+	}
+
+	spreads := m.change.disrupts(s, ob) && !slices.Contains(b.Changed, a.Host)
+	degraded := slices.ContainsFunc(ob.Have.Critical(), func(id model.HostID) bool { return !ob.Have.Hosts[id].Up() })
+	mayMakeRoom := !slices.ContainsFunc(b.Hosts, stays) && stays(a.Host) && !a.Drains // a restart after a removal
+	return spreads && !degraded && !mayMakeRoom
+}
+
+// catchUp compares with the postponed baselines that some steps wait for.
+func (m *comparison) catchUp(ctx context.Context, ob *observe.Observation, waiting []plan.Step) error {
 	for _, b := range slices.Clone(m.postponed) {
-		switch lost := outOfReach(ob, b); {
-		case lost && slices.ContainsFunc(b.Hosts, isWorker) && slices.ContainsFunc(next, isWorker):
-			return fmt.Errorf("%s could not be queried after the change, so no other worker gets it; if the change is not the cause, "+
-				"run `quorate apply` to continue with the others", plan.Hosts(b.Hosts))
-		case lost, degraded, len(lists.Without(next, b.Changed)) == 0:
+		if !slices.ContainsFunc(waiting, func(s plan.Step) bool { return m.holds(b, s, ob) }) {
 			continue
 		}
-
-		err := m.Compare(ctx, ob, b)
-		for errors.Is(err, remote.ErrNotYet) { // steps may be running, so this is no time for a full observation
-			err = m.Compare(ctx, ob, b)
+		if outOfReach(ob, b) {
+			return fmt.Errorf("%s could not be queried after the change, so no other worker gets it; if the change is not the cause, "+
+				"run `quorate apply` to continue with the others", plan.Hosts(b.Hosts))
 		}
-		if err != nil {
+
+		if err := m.Compare(ctx, ob, b); err != nil {
 			return err
 		}
 		m.Remove(ctx, ob, b.Hosts)

@@ -24,6 +24,10 @@ type Gate struct {
 	Pause func(after model.HostID) error // if not nil, called once, before the second host
 	// Final, if not nil, selects the steps that wait for the check even on a marked host.
 	Final func(plan.Step) bool
+	// Waits, if not nil, selects the steps that wait for a check that was put off. Once no other step can start, CatchUp makes that check,
+	// and is repeated like Check.
+	Waits   func(plan.Step, *observe.Observation) bool
+	CatchUp func(ctx context.Context, ob *observe.Observation, waiting []plan.Step) error
 	// StopsAtFailure ends the run without a check if it has given up on a marked host.
 	StopsAtFailure bool
 	// Unchecked are the hosts that were marked and have not passed, including those of an earlier run. All others wait for them.
@@ -32,6 +36,8 @@ type Gate struct {
 	passed model.HostID              // the last host that has passed
 	tried  map[string][]model.HostID // by kind of step, the hosts that have taken it, apart from those that others depend on
 	idle   bool                      // Unchecked are only marked, and no step has started since
+
+	waiting []plan.Step // what Waits has selected of the latest stage
 }
 
 // Upgrades reports whether a step upgrades a running component, or changes a kubelet's settings.
@@ -45,15 +51,14 @@ func Upgrades(a plan.About, have, want model.Cluster) bool {
 	return a.Kind == "configure-kubelet" && is.Runs(model.Kubelet)
 }
 
-// subject returns the hosts and the kinds of the steps that the gate applies to.
-func (g *Gate) subject(ob *observe.Observation, steps ...plan.Step) (ids []model.HostID, kinds []string) {
+// subject returns the hosts of the steps that the gate applies to.
+func (g *Gate) subject(ob *observe.Observation, steps []plan.Step) (ids []model.HostID) {
 	for _, s := range steps {
 		if g.Applies(s, ob) {
 			ids = lists.Add(ids, s.About().Host)
-			kinds = lists.Add(kinds, s.About().Kind)
 		}
 	}
-	return ids, kinds
+	return ids
 }
 
 // throughGate returns what may start instead of a stage, and whether passGate is due once nothing is running. A drained node that stays
@@ -89,7 +94,11 @@ func onlyOn(ids []model.HostID, rules []plan.Rule) []plan.Rule {
 
 // admit returns the part of a stage that need not wait.
 func (g *Gate) admit(ob *observe.Observation, st plan.Stage) plan.Stage {
-	next, kinds := g.subject(ob, st.Steps...)
+	waits := func(s plan.Step) bool { return g.Waits != nil && g.Waits(s, ob) }
+	g.waiting = lists.Where(st.Steps, waits)
+	steps := slices.DeleteFunc(slices.Clone(st.Steps), waits)
+
+	next := g.subject(ob, steps)
 	allowed := g.Unchecked
 	switch {
 	case len(allowed) > 0, len(next) == 0, g.Pause != nil && g.passed != "":
@@ -98,11 +107,11 @@ func (g *Gate) admit(ob *observe.Observation, st plan.Stage) plan.Stage {
 	case g.Pause != nil:
 		allowed = next[:1]
 	default:
-		allowed = g.batch(ob, next, kinds)
+		allowed = g.batch(ob, lists.Where(steps, func(s plan.Step) bool { return g.Applies(s, ob) }))
 	}
 
 	checkIsDue := len(g.Unchecked) > 0 && !g.idle
-	steps := lists.Where(st.Steps, func(s plan.Step) bool {
+	steps = lists.Where(steps, func(s plan.Step) bool {
 		if checkIsDue && g.Final != nil && g.Final(s) {
 			return false
 		}
@@ -116,21 +125,35 @@ func (g *Gate) admit(ob *observe.Observation, st plan.Stage) plan.Stage {
 }
 
 // batch limits the hosts that the planner would change at once. One that others depend on goes alone. Beyond the operator's batch size,
-// only as many workers go together as have already taken the same steps.
-//
-// A removed host that nothing depends on goes first. It would otherwise get the pods of other drains, which may not work there, and its
-// own drain would wait for those.
-func (g *Gate) batch(ob *observe.Observation, ids []model.HostID, kinds []string) []model.HostID {
-	removed := lists.Where(ids, func(id model.HostID) bool { return ob.Goal.Want.Hosts[id].Roles == 0 && !ob.Have.IsCritical(id) })
-	if len(removed) > 0 {
-		ids = removed
-	}
-
+// only as many workers go together as have already taken the same steps, unless they are drained.
+func (g *Gate) batch(ob *observe.Observation, steps []plan.Step) []model.HostID {
+	steps = removedFirst(ob, steps)
+	ids := g.subject(ob, steps)
 	if id, found := lists.Find(ids, ob.Have.IsCritical); found {
 		return []model.HostID{id}
 	}
-	proven := slices.Min(lists.Map(kinds, func(kind string) int { return len(g.tried[kind]) }))
-	return ids[:min(len(ids), max(1, ob.Goal.Want.Batch, proven))]
+
+	size := max(1, ob.Goal.Want.Batch)
+	if !slices.ContainsFunc(steps, drains) {
+		proven := slices.Min(lists.Map(steps, func(s plan.Step) int { return len(g.tried[s.About().Kind]) }))
+		size = max(size, proven)
+	}
+	return ids[:min(len(ids), size)]
+}
+
+func drains(s plan.Step) bool { return s.About().Drains }
+
+// removedFirst puts off other drains until the removed hosts that nothing depends on are out. Those would get the evicted pods, which may
+// not work there, and their own drains would then wait for these pods.
+func removedFirst(ob *observe.Observation, steps []plan.Step) []plan.Step {
+	onRemoved := func(s plan.Step) bool {
+		id := s.About().Host
+		return ob.Goal.Want.Hosts[id].Roles == 0 && !ob.Have.IsCritical(id)
+	}
+	if !slices.ContainsFunc(steps, onRemoved) {
+		return steps
+	}
+	return lists.Where(steps, func(s plan.Step) bool { return onRemoved(s) || !drains(s) })
 }
 
 // markTime is how long marking may take before the observation is too old to start a delicate stage.
@@ -155,8 +178,7 @@ func (w *work) enterGates(ctx context.Context, ob *observe.Observation, st plan.
 }
 
 func (g *Gate) mark(ctx context.Context, ob *observe.Observation, st plan.Stage) error {
-	ids, _ := g.subject(ob, st.Steps...)
-	ids = lists.Without(ids, g.Unchecked)
+	ids := lists.Without(g.subject(ob, st.Steps), g.Unchecked)
 	if len(ids) == 0 {
 		return nil
 	}
@@ -181,9 +203,16 @@ func (g *Gate) start(ob *observe.Observation, st plan.Stage) {
 	}
 }
 
-// passGate checks the current batch at one gate, or pauses if all checks are done. Either can take long, so it then observes all hosts.
+// passGate checks the current batch at one gate, or else catches up with an earlier check, or pauses. Each can take long, so it then
+// observes all hosts.
 func (w *work) passGate(ctx context.Context, ob *observe.Observation) (*observe.Observation, error) {
 	g, checks := lists.Find(w.Gates, func(g *Gate) bool { return len(g.Unchecked) > 0 })
+	if behind, found := lists.Find(w.Gates, func(g *Gate) bool { return len(g.waiting) > 0 }); found && !checks {
+		if err := behind.CatchUp(ctx, ob, behind.waiting); err != nil && !errors.Is(err, remote.ErrNotYet) {
+			return nil, errors.Join(w.gaveUp.err(), err)
+		}
+		return w.Observe(ctx)
+	}
 	if !checks {
 		g, _ = lists.Find(w.Gates, func(g *Gate) bool { return g.Pause != nil })
 		if err := g.Pause(g.passed); err != nil {

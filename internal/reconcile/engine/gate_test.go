@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -212,21 +213,74 @@ func TestRemovedHostIsCleanedUpOnlyAfterTheCheck(t *testing.T) {
 	})
 }
 
-func TestRemovedWorkerGoesBeforeOtherDrains(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := simulated(1, "cp1", "cp1")
-		w.truth = steptest.Fresh(w.want, steptest.Made("cp1 cp2 cp3", "w1 w2"))
-		var order []model.HostID
-		g := disruptionGate(passes)
-		g.Mark = func(_ context.Context, _ *observe.Observation, ids []model.HostID) error {
-			order = append(order, ids...)
-			return nil
+// stages applies through the gate, and returns the hosts of the selected steps that started together.
+func (w *world) stages(t *testing.T, selected func(plan.About) bool) (all [][]model.HostID) {
+	e := &Engine{eyes: w, rules: w.rules(), Gates: []*Gate{disruptionGate(passes)}}
+	e.Events = func(ev Event) {
+		switch {
+		case ev.Kind == StageRun:
+			all = append(all, nil)
+		case ev.Kind == StepRun && selected(*ev.Step):
+			all[len(all)-1] = append(all[len(all)-1], ev.Step.Host)
 		}
+	}
+	p, _, err := e.Plan(t.Context())
+	testenv.Check(t, err, e.Apply(t.Context(), p), w.done())
+	return lists.Where(all, func(ids []model.HostID) bool { return len(ids) > 0 })
+}
 
-		testenv.Check(t, w.applyThrough(t, g), w.done())
+func TestOrderOfRemovals(t *testing.T) {
+	for name, tc := range map[string]struct {
+		controlPlanes, workers string // all but cp1 and w1 are removed
+		restarts               model.HostID
+		want                   string
+	}{
+		"a worker goes before other drains": {controlPlanes: "cp1 cp2", workers: "w1 w2", want: "[[w2] [cp2]]"},
+		"a restart may make room":           {controlPlanes: "cp1", workers: "w1 w2", restarts: "w1", want: "[[w1] [w2]]"},
+		"batches of drains do not grow":     {controlPlanes: "cp1", workers: "w1 w2 w3 w4 w5", want: "[[w2] [w3] [w4] [w5]]"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := simulated(1, "cp1", "cp1")
+			w.truth = steptest.Fresh(w.want, steptest.Made(tc.controlPlanes, tc.workers))
+			if tc.restarts != "" {
+				w.truth.Edit(tc.restarts, func(h *model.Host) { h.Components[model.Kubelet].Running = model.Is("older") })
+			}
 
-		if order[0] != "w2" {
-			t.Errorf("the hosts were disrupted in the order %v", order)
-		}
-	})
+			got := w.stages(t, func(a plan.About) bool { return a.Drains || (a.Host == tc.restarts && a.Kind == "run-kubelet") })
+			if fmt.Sprint(got) != tc.want {
+				t.Errorf("%s: got %v, want %s", name, got, tc.want)
+			}
+		})
+	}
+}
+
+// The check that was put off passes only once cp1's kubelet runs, and the planner would start that together with the other restarts.
+func TestRepairGoesBeforeACheckThatWasPutOff(t *testing.T) {
+	for _, result := range []error{nil, errGate} {
+		synctest.Test(t, func(t *testing.T) {
+			u := newGatedUpgrade()
+			for _, id := range u.truth.IDs() {
+				u.truth.Edit(id, func(h *model.Host) { h.Components[model.Kubelet].Running = model.Is("older") })
+			}
+			u.truth.Edit("cp1", func(h *model.Host) { run.Pause(h, model.Kubelet) })
+			isOlder := func(id model.HostID) bool { return u.truth.At(id).Components[model.Kubelet].Running.Is("older") }
+			unchanged := func() int { return len(lists.Where(u.truth.IDs(), isOlder)) }
+
+			due := true
+			g := disruptionGate(passes)
+			g.Waits = func(s plan.Step, ob *observe.Observation) bool { return due && g.Applies(s, ob) }
+			g.CatchUp = func(_ context.Context, ob *observe.Observation, _ []plan.Step) error {
+				if !ob.Have.At("cp1").Runs(model.Kubelet) || unchanged() != 5 {
+					t.Errorf("the check comes before the repair, or after a restart: %d hosts are unchanged", unchanged())
+				}
+				due = false
+				return result
+			}
+
+			err := u.applyThrough(t, g)
+			if !errors.Is(err, result) || due || (unchanged() == 0) != (result == nil) {
+				t.Errorf("the check returns %v: %d hosts are unchanged: %v", result, unchanged(), err)
+			}
+		})
+	}
 }

@@ -34,6 +34,9 @@ func rotation(key model.Key, until model.Generation, first bool) plan.Rule {
 	}
 }
 
+// DropKey is the kind of the step that ends the rotation of a key.
+const DropKey = "drop-key"
+
 // RotateKey creates the next generation of a key, on one control plane node.
 type RotateKey struct {
 	TakeKey
@@ -52,10 +55,10 @@ func (s RotateKey) About() plan.About {
 	case s.to.Phase() == model.UseNew:
 		a.Kind, a.Title, a.Why = "use-key", "use the new "+name, "the old one is still accepted"
 	case s.rewrites():
-		a.Kind, a.Title, a.Why = "drop-key", "rewrite all Secrets, then retire the old "+name, "once no Secret in etcd is encrypted with it"
+		a.Kind, a.Title, a.Why = DropKey, "rewrite all Secrets, then retire the old "+name, "once no Secret in etcd is encrypted with it"
 		a.Limit = plan.CopyLimit
 	default:
-		a.Kind, a.Title, a.Why, a.Irreversible = "drop-key", "drop the old "+name, "tokens that it has signed stop working", true
+		a.Kind, a.Title, a.Why, a.Irreversible = DropKey, "drop the old "+name, "tokens that it has signed stop working", true
 	}
 	if s.first {
 		a.Title, a.Why = encrypting[s.to.Phase()].title, encrypting[s.to.Phase()].why

@@ -1,0 +1,83 @@
+package apply
+
+import (
+	"testing"
+
+	"quorate.dev/quorate/internal/check/baseline"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki/pkitest"
+	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/step/nodes"
+	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/reconcile/step/run"
+	"quorate.dev/quorate/internal/reconcile/step/steptest"
+)
+
+// removal is a change that removes w3 and w4.
+func removal(t *testing.T) *Change {
+	want := steptest.Want("cp1 cp2 cp3", "w1 w2")
+	ob := &observe.Observation{Goal: &goal.Goal{Want: want}, Shared: new(pkitest.Keys(t)), Facts: map[model.HostID]inspect.Facts{},
+		Have: steptest.Fresh(want, steptest.Made("cp1 cp2 cp3", "w1 w2 w3 w4"))}
+	for _, id := range ob.Have.IDs() {
+		ob.Facts[id] = inspect.Facts{Marker: "t"}
+	}
+	return &Change{Seen: ob, purpose: Applying}
+}
+
+func TestStepsThatWaitForAPostponedBaseline(t *testing.T) {
+	on := func(id model.HostID) precond.Host { return precond.On(id, &model.Host{}) }
+	restart := func(id model.HostID) plan.Step { return run.ConfigureKubelet{Host: on(id)} }
+
+	for name, tc := range map[string]struct {
+		changed, down model.HostID
+		step          plan.Step
+		waits         bool
+	}{
+		"the correction":                     {changed: "w1", step: restart("w1")},
+		"a further host":                     {changed: "w1", step: restart("w2"), waits: true},
+		"the control plane needs repair":     {changed: "cp1", down: "cp3", step: restart("cp2")},
+		"a worker after one that is lost":    {changed: "w1", down: "w1", step: restart("w2"), waits: true},
+		"the control plane after that":       {changed: "w1", down: "w1", step: restart("cp1")},
+		"the cleanup of the removed host":    {changed: "w3", step: nodes.Clean{Host: on("w3")}, waits: true},
+		"a restart that may make room":       {changed: "w3", step: restart("w1")},
+		"the drain of another removed host":  {changed: "w3", step: nodes.Drain{Host: on("w4")}, waits: true},
+		"a step that disrupts nothing there": {changed: "w1", step: nodes.ConfigureNode{Host: on("w2")}},
+	} {
+		c := removal(t)
+		if tc.down != "" {
+			c.Seen.Have.Edit(tc.down, func(h *model.Host) { h.Reached = model.Is(false) })
+		}
+		ids := []model.HostID{tc.changed}
+		m := comparison{change: c, postponed: []*baseline.Baseline{{Hosts: ids, Changed: ids}}}
+
+		if got := m.waits(tc.step, c.Seen); got != tc.waits {
+			t.Errorf("%s: waits: %t", name, got)
+		}
+	}
+}
+
+func TestCleanupOfAnUndrainedNodeDoesNotWait(t *testing.T) {
+	c := removal(t)
+	c.Seen.Have.Edit("w3", func(h *model.Host) { run.Pause(h, model.Kubelet) })
+
+	for id, waits := range map[model.HostID]bool{"w3": false, "w4": true} {
+		clean := nodes.Clean{Host: precond.On(id, &model.Host{})}
+		if c.endsWayBack(clean) != waits || c.disrupts(clean, c.Seen) != waits {
+			t.Errorf("%s: want waiting: %t", id, waits)
+		}
+	}
+}
+
+func TestFullEtcdIsRepairedDespiteAStoredBaseline(t *testing.T) {
+	c := removal(t)
+	c.Seen.Facts["cp1"] = inspect.Facts{Marker: "t", HasBaseline: true}
+	for _, full := range []bool{false, true} {
+		c.Seen.Have.Writes.NoSpace = full
+		if c.repairs() != full {
+			t.Errorf("etcd is full: %t; the change is a repair: %t", full, c.repairs())
+		}
+	}
+}
