@@ -120,7 +120,8 @@ func Examine(ctx context.Context, ob *observe.Observation, hosts map[model.HostI
 	})
 	for i, id := range ids {
 		if errs[i] != nil {
-			s.unknown = append(s.unknown, "the disks and the runtime of "+string(id)+" could not be checked: "+host.Reason(errs[i], string(id)))
+			s.unknown = append(s.unknown, "the disks, the runtime and the configuration files of "+string(id)+" could not be checked: "+
+				host.Reason(errs[i], string(id)))
 		}
 		s.hosts[id] = replies[i] // even an empty one, because the observation alone shows some faults
 		s.processes[id] = running[i]
