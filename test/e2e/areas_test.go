@@ -2,7 +2,10 @@
 
 package e2e
 
-const drivers = "internal/reconcile/driver/"
+const (
+	drivers  = "internal/reconcile/driver/"
+	families = "internal/reconcile/step/"
+)
 
 // Areas add to what a scenario was measured to exercise. A measurement misses what runs on the hosts, and in a quorate that is killed.
 var (
@@ -12,14 +15,15 @@ var (
 	installers  = area{"internal/ops/adopt/", "internal/render/clone/", "internal/reconcile/goal/", drivers + "edit", "test/foreign/"}
 	staticPods  = area{"internal/render/kubeadm/", drivers + "kubeadmpod/"}
 	balancing   = area{"internal/lb/", "cmd/quorate-lb/"}
-	upgrading   = area{"internal/config/release/", "internal/check/upgrade/", "internal/node/packages/"}
-	recovering  = area{"internal/ops/recovery/", "internal/client/etcd/"}
+	upgrading   = area{"internal/config/release/", "internal/check/upgrade/", "internal/node/packages/", families + "upgrade/"}
+	recovering  = area{"internal/ops/recovery/", "internal/client/etcd/", families + "recovery/"}
 	etcdAdmin   = area{"internal/ops/etcdadmin/", "internal/client/etcd/"}
 	drilling    = area{"internal/ops/drill/", "internal/client/traffic/"}
-	maintenance = area{"internal/agent/", "internal/client/s3/"}
+	maintenance = area{"internal/agent/", "internal/client/s3/", families + "timer/"}
 	backups     = area{"internal/agent/", "internal/backup/", "internal/client/s3/", "internal/ops/backup/"}
 	undoing     = area{"internal/ops/undo/", "internal/ops/scratch/"}
-	keyMaterial = area{"internal/pki/"}
+	keyMaterial = area{"internal/pki/", "internal/ops/rotate/", families + "certs/"}
+	moving      = area{families + "address/"}
 	diagnosis   = area{"internal/check/doctor/", "internal/check/podnetwork/", "internal/check/support/"}
 	hostChecks  = area{"internal/check/preflight/"}
 	artifacts   = area{"internal/artifact/"}

@@ -70,7 +70,7 @@ var scenarios = []scenario{
 	{"reset", inQuick, 10, threeNodes, nil, testReset, nil},
 	{"backup-disaster-single", inAll, 100, withSpares(1), nil, testBackupDisaster, backups},
 	{"undo", inAll, 100, hosts(1, 0).created(), nil, testUndo, undoing},
-	{"move-all", inAll, 120, movable, nil, testMoveAll, nil},
+	{"move-all", inAll, 120, movable, nil, testMoveAll, moving},
 	{"conformance", inAll, 110, hosts(2, 1), nil, testSquare, nil},
 
 	// A created cluster of the kubeadm flavour.
@@ -173,10 +173,10 @@ var scenarios = []scenario{
 	{"backup-units", inRelease, 120, hosts(1, 1), nil, testBackupUnits, backups},
 	{"backup-units-ca-key", inRelease, 70, hosts(1, 0), nil, testBackupUnitsCAKey, backups},
 	{"backup-dedicated-etcd", inRelease, 120, hosts(1, 1, "--etcd", "1").on(upgradeFrom), nil, testBackupDedicatedEtcd, backups},
-	{"move-in-turn", inRelease, 300, hosts(3, 2).then(withVIPOfItsOwn).created(), nil, testMoveInTurn, nil},
-	{"move-swap", inRelease, 240, everyRole, nil, testMoveSwap, nil},
-	{"move-troubles", inRelease, 300, everyRole, nil, testMoveTroubles, nil},
-	{"move-single", inRelease, 120, hosts(1, 2).created(), nil, testMoveSingle, nil},
+	{"move-in-turn", inRelease, 300, hosts(3, 2).then(withVIPOfItsOwn).created(), nil, testMoveInTurn, moving},
+	{"move-swap", inRelease, 240, everyRole, nil, testMoveSwap, moving},
+	{"move-troubles", inRelease, 300, everyRole, nil, testMoveTroubles, moving},
+	{"move-single", inRelease, 120, hosts(1, 2).created(), nil, testMoveSingle, moving},
 	{"kubeadm-move", inRelease, 240, ipv6.kubeadm().created(), nil, testMoveKubeadm, staticPods},
 	{"kubeadm-move-in-turn", inRelease, 360, ipv6.kubeadm().created(), nil, testMoveInTurn, staticPods},
 	{"adopt-move", inRelease, 180, adoptedKubeadm, nil, testMoveAdopted, adoption},

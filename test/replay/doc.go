@@ -2,7 +2,7 @@
 // that were recorded from a real cluster, so it needs no lab. `make recordings`
 // records them again; `zstdcat testdata/cluster.json.zst` shows them.
 //
-// testdata/commands has a recording of each layout and accident, with the transcript
+// testdata/commands has recordings of layouts and accidents, each with the transcript
 // of the commands that package recording replays against it.
 //
 // Record again when inspection needs a section that the recording lacks, or
