@@ -35,8 +35,9 @@ func (c *Change) repairs() bool {
 	}
 
 	resumes := len(baseline.StoredOn(c.Seen)) > 0 // that run may have been killed while it restarted the only API server
-	down := have.Writes.NoSpace || (!resumes && !canQuery(c.Seen))
-	return (down || c.renewsExpired()) && !c.drainsRemainingNode()
+	down := !resumes && (!canQuery(c.Seen) || have.Writes.Fail())
+	freesSpace := have.Writes.NoSpace && have.Writes.CanDisarm
+	return (down || freesSpace || c.renewsExpired()) && !c.drainsRemainingNode()
 }
 
 func (c *Change) renewsExpired() bool {
@@ -108,12 +109,13 @@ func (c *Change) endsWayBack(s plan.Step) bool {
 	return a.Irreversible && baseline.Leaves(c.Seen, a.Host) && !c.abandonsPods(a.Host)
 }
 
-// abandonsPods reports whether a node is removed without a drain, because its kubelet is down. Its containers run until the cleanup,
+// abandonsPods reports whether a worker is removed without a drain, because its kubelet is down. Its containers run until the cleanup,
 // which must therefore come before the garbage collector has their pods replaced.
 func (c *Change) abandonsPods(id model.HostID) bool {
 	h := c.Seen.Have.At(id)
 	undrained := h.Node.Registered.Is(true) && !h.Node.Drained.Is(true)
-	return baseline.Leaves(c.Seen, id) && h.Up() && undrained && !h.Runs(model.Kubelet)
+	kubeletDown := h.Up() && !h.Runs(model.Kubelet)
+	return baseline.Leaves(c.Seen, id) && !c.Seen.Have.IsCritical(id) && undrained && kubeletDown
 }
 
 // disrupts leaves out the hosts that are down or that this run adds, because nothing worked on them before.
@@ -173,8 +175,8 @@ func (m *comparison) holds(b *baseline.Baseline, s plan.Step, ob *observe.Observ
 		return false
 	case outOfReach(ob, b):
 		return m.change.disrupts(s, ob) && isWorker(a.Host) && slices.ContainsFunc(b.Hosts, isWorker)
-	case slices.Contains(b.Hosts, a.Host):
-		return m.change.endsWayBack(s)
+	case m.change.endsWayBack(s) && (m.change.purpose == Rotating || slices.Contains(b.Hosts, a.Host)):
+		return true
 	}
 
 	spreads := m.change.disrupts(s, ob) && !slices.Contains(b.Changed, a.Host)

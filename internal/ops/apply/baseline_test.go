@@ -10,17 +10,18 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/reconcile/step/nodes"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
-// removal is a change that removes w3 and w4.
+// removal is a change that removes cp4, w3 and w4.
 func removal(t *testing.T) *Change {
 	want := steptest.Want("cp1 cp2 cp3", "w1 w2")
 	ob := &observe.Observation{Goal: &goal.Goal{Want: want}, Shared: new(pkitest.Keys(t)), Facts: map[model.HostID]inspect.Facts{},
-		Have: steptest.Fresh(want, steptest.Made("cp1 cp2 cp3", "w1 w2 w3 w4"))}
+		Have: steptest.Fresh(want, steptest.Made("cp1 cp2 cp3 cp4", "w1 w2 w3 w4"))}
 	for _, id := range ob.Have.IDs() {
 		ob.Facts[id] = inspect.Facts{Marker: "t"}
 	}
@@ -59,11 +60,28 @@ func TestStepsThatWaitForAPostponedBaseline(t *testing.T) {
 	}
 }
 
-func TestCleanupOfAnUndrainedNodeDoesNotWait(t *testing.T) {
+func TestOldKeyWaitsForAPostponedBaselineOfAnyHost(t *testing.T) {
 	c := removal(t)
-	c.Seen.Have.Edit("w3", func(h *model.Host) { run.Pause(h, model.Kubelet) })
+	c.purpose = Rotating
+	ids := []model.HostID{"cp3"}
+	m := comparison{change: c, postponed: []*baseline.Baseline{{Hosts: ids, Changed: ids}}}
 
-	for id, waits := range map[model.HostID]bool{"w3": false, "w4": true} {
+	for generation, waits := range []bool{false, false, true} {
+		c.Seen.Have.Generations[model.EncryptionKey] = model.Generation(generation)
+		next := certs.Rotation(model.EncryptionKey, 3)(c.Seen.Have, c.Seen.Goal.Want)[0]
+		if m.waits(next, c.Seen) != waits {
+			t.Errorf("%s: want waiting: %t", next.About().Title, waits)
+		}
+	}
+}
+
+func TestCleanupOfAnUndrainedWorkerDoesNotWait(t *testing.T) {
+	c := removal(t)
+	for _, id := range []model.HostID{"w3", "cp4"} {
+		c.Seen.Have.Edit(id, func(h *model.Host) { run.Pause(h, model.Kubelet) })
+	}
+
+	for id, waits := range map[model.HostID]bool{"w3": false, "w4": true, "cp4": true} {
 		clean := nodes.Clean{Host: precond.On(id, &model.Host{})}
 		if c.endsWayBack(clean) != waits || c.disrupts(clean, c.Seen) != waits {
 			t.Errorf("%s: want waiting: %t", id, waits)
@@ -74,10 +92,10 @@ func TestCleanupOfAnUndrainedNodeDoesNotWait(t *testing.T) {
 func TestFullEtcdIsRepairedDespiteAStoredBaseline(t *testing.T) {
 	c := removal(t)
 	c.Seen.Facts["cp1"] = inspect.Facts{Marker: "t", HasBaseline: true}
-	for _, full := range []bool{false, true} {
-		c.Seen.Have.Writes.NoSpace = full
-		if c.repairs() != full {
-			t.Errorf("etcd is full: %t; the change is a repair: %t", full, c.repairs())
+	for _, hasRoom := range []bool{false, true} {
+		c.Seen.Have.Writes = model.Writes{NoSpace: true, CanDisarm: hasRoom}
+		if c.repairs() != hasRoom {
+			t.Errorf("the file's quota leaves room: %t; the change is a repair: %t", hasRoom, c.repairs())
 		}
 	}
 }
