@@ -64,6 +64,7 @@ func testSquare(t *testing.T, c *cluster) {
 		c.oneEtcd(t, without(part.nodes, w)...)
 	}
 	c.left(t, b, bare[b])
+	c.on(t, w, `mkdir -p /tmp/namespace-dev-e2e/dev`) // as systemd leaves it if a unit is stopped at the wrong moment
 	t.Run("reset", func(t *testing.T) { reset(t, c, bare) })
 }
 

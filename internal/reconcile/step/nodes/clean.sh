@@ -330,6 +330,7 @@ if grep -q '^# BEGIN quorate' /etc/hosts; then
 		END { if (held) for (i = 0; i < n; i++) print lines[i] }' /etc/hosts >$new &&
 		{ mv -f $new /etc/hosts 2>/dev/null || { cat $new >/etc/hosts && rm -f $new; }; } || die "the block in /etc/hosts cannot be removed"
 fi
+remove_sandbox_leftovers /tmp
 sync
 # Remove these two files last. After an interruption, the next run needs them to resume, and to spare the host's own runtime.
 find "$AT_CONFIG" -mindepth 1 ! -path "$marker" ! -path "$AT_RUNTIME" -delete 2>/dev/null

@@ -52,3 +52,12 @@ empty_kubelet() {
 	done
 	remove_if_empty $AT_KUBELET
 }
+
+# remove_sandbox_leftovers DIR: removes the empty directories that systemd leaves in DIR if a unit with PrivateDevices= is stopped while it
+# starts, as a removed etcd member can be. A unit that is starting now needs its own for only a moment.
+remove_sandbox_leftovers() {
+	set -- "$1"/namespace-dev-*
+	[ -d "$1" ] || return 0
+	sleep 2
+	find "$@" -maxdepth 1 -type d -user "$(id -u)" -empty -delete 2>/dev/null
+}
