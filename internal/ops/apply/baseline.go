@@ -109,13 +109,13 @@ func (c *Change) endsWayBack(s plan.Step) bool {
 	return a.Irreversible && baseline.Leaves(c.Seen, a.Host) && !c.abandonsPods(a.Host)
 }
 
-// abandonsPods reports whether a worker is removed without a drain, because its kubelet is down. Its containers run until the cleanup,
-// which must therefore come before the garbage collector has their pods replaced.
+// abandonsPods reports whether a node is removed without a drain, because its kubelet is down. Its containers may run until the cleanup,
+// which must therefore come before the garbage collector has their pods replaced. With an API server, an earlier step stops them.
 func (c *Change) abandonsPods(id model.HostID) bool {
 	h := c.Seen.Have.At(id)
 	undrained := h.Node.Registered.Is(true) && !h.Node.Drained.Is(true)
 	kubeletDown := h.Up() && !h.Runs(model.Kubelet)
-	return baseline.Leaves(c.Seen, id) && !c.Seen.Have.IsCritical(id) && undrained && kubeletDown
+	return baseline.Leaves(c.Seen, id) && undrained && kubeletDown && !h.Runs(model.APIServer)
 }
 
 // disrupts leaves out the hosts that are down or that this run adds, because nothing worked on them before.

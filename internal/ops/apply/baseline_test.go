@@ -17,11 +17,11 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 )
 
-// removal is a change that removes cp4, w3 and w4.
+// removal is a change that removes cp4, cp5, w3 and w4.
 func removal(t *testing.T) *Change {
 	want := steptest.Want("cp1 cp2 cp3", "w1 w2")
 	ob := &observe.Observation{Goal: &goal.Goal{Want: want}, Shared: new(pkitest.Keys(t)), Facts: map[model.HostID]inspect.Facts{},
-		Have: steptest.Fresh(want, steptest.Made("cp1 cp2 cp3 cp4", "w1 w2 w3 w4"))}
+		Have: steptest.Fresh(want, steptest.Made("cp1 cp2 cp3 cp4 cp5", "w1 w2 w3 w4"))}
 	for _, id := range ob.Have.IDs() {
 		ob.Facts[id] = inspect.Facts{Marker: "t"}
 	}
@@ -75,13 +75,14 @@ func TestOldKeyWaitsForAPostponedBaselineOfAnyHost(t *testing.T) {
 	}
 }
 
-func TestCleanupOfAnUndrainedWorkerDoesNotWait(t *testing.T) {
+func TestCleanupOfAnUndrainedNodeDoesNotWait(t *testing.T) {
 	c := removal(t)
-	for _, id := range []model.HostID{"w3", "cp4"} {
+	for _, id := range []model.HostID{"w3", "cp4", "cp5"} {
 		c.Seen.Have.Edit(id, func(h *model.Host) { run.Pause(h, model.Kubelet) })
 	}
+	c.Seen.Have.Edit("cp5", func(h *model.Host) { run.Pause(h, model.APIServer) })
 
-	for id, waits := range map[model.HostID]bool{"w3": false, "w4": true, "cp4": true} {
+	for id, waits := range map[model.HostID]bool{"w3": false, "w4": true, "cp4": true, "cp5": false} {
 		clean := nodes.Clean{Host: precond.On(id, &model.Host{})}
 		if c.endsWayBack(clean) != waits || c.disrupts(clean, c.Seen) != waits {
 			t.Errorf("%s: want waiting: %t", id, waits)
