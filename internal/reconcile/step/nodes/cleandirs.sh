@@ -57,7 +57,7 @@ empty_kubelet() {
 # starts, as a removed etcd member can be. A unit that is starting now needs its own for only a moment.
 remove_sandbox_leftovers() {
 	set -- "$1"/namespace-dev-*
-	[ -d "$1" ] || return 0
+	[ -e "$1" ] || [ -L "$1" ] || return 0
 	sleep 2
 	find "$@" -maxdepth 1 -type d -user "$(id -u)" -empty -delete 2>/dev/null
 }
