@@ -26,8 +26,6 @@ type cluster struct {
 	nodes   map[model.HostID]node
 	pods    map[types.UID][]pod // by owner
 	leaving []model.HostID
-
-	hasPlugin bool // pods set up the pod network
 }
 
 type node struct {
@@ -66,11 +64,7 @@ func readCluster(ctx context.Context, api *kubeapi.Client) (cluster, error) {
 		c.nodes[n.Metadata.Name] = n
 	}
 
-	err = api.EachPod(ctx, func(p *corev1.Pod) {
-		c.add(p)
-		c.hasPlugin = c.hasPlugin || kubeapi.IsNetworkPlugin(*p)
-	})
-	if err != nil {
+	if err := api.EachPod(ctx, c.add); err != nil {
 		return cluster{}, err
 	}
 	return c, nil
