@@ -68,8 +68,8 @@ var harmfulSettings = []harmfulSetting{
 	// It is meant to disable one controller, but without "*" it enables none.
 	{"controllers-without-star", "kube-controller-manager", "controllers", "-cronjob-controller",
 		spec.Values{"*,bootstrapsigner,tokencleaner"}},
-	// It comes from the settings of a second scheduler. RBAC denies this one that Lease.
-	{"scheduler-lease-renamed", "kube-scheduler", "leader-elect-resource-name", "batch-scheduler", spec.Values{}},
+	// It comes from the settings of a second scheduler. Its namespace does not exist, so this one can never lead.
+	{"scheduler-lease-moved", "kube-scheduler", "leader-elect-resource-namespace", "batch-scheduler", spec.Values{}},
 	// No Service has the mistyped address, so new pods cannot resolve names.
 	{"cluster-dns-mistyped", "kubelet", "clusterDNS", "10.96.0.100", spec.Values{"10.96.0.10"}},
 }

@@ -22,7 +22,8 @@ func testPodNetwork(t *testing.T, c *cluster) {
 		f.Spec.KubeletConfiguration = map[string]any{"clusterDNS": []string{"10.96.0.3"}}
 	})
 	const cause = "w1: pods get the name server 10.96.0.3, but the Service kube-system/kube-dns has the address 10.96.0.10"
-	c.apply(t).want(t, 1).says(t, cause)
+	c.apply(t, briefChecks).want(t, 1).says(t, "dns on ")
+	c.apply(t, "--accept-loss=dns").want(t, 1).says(t, cause)
 	c.plan(t).want(t, 0).says(t, "no changes; apply will check the pod network on cp1, cp2, cp3, w1")
 	if r := c.apply(t).want(t, 1).says(t, cause); strings.Contains(r.out, "nothing to do") {
 		t.Errorf("apply says that there is nothing to do:\n%s", r.out)

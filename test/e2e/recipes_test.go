@@ -33,6 +33,7 @@ func testRollDocker(t *testing.T, c *cluster) {
 	c.oldKubeadm(t, "v1.23.6")
 	for _, h := range []string{"cp1", "w1"} { // at boot, networkd may remove the route that no_metadata in docker.sh adds
 		c.on(t, h, `printf '[Route]\nDestination=169.254.169.254/32\nType=unreachable\n' >>/etc/systemd/network/10-lab.network`)
+		c.on(t, h, persistRoutes)
 	}
 	c.adoptInto(t)
 	c.on(t, "w1", `docker tag "$(docker images -q '*/pause' | head -n 1)" built.invalid/here:1

@@ -34,6 +34,7 @@ type Baseline struct {
 	Working   map[string][]string `json:"working"` // names, by the probe that reported them
 	Workloads workloads           `json:"workloads"`
 
+	token              kubeapi.AccountToken
 	deadline, reported time.Time
 }
 
@@ -46,6 +47,8 @@ type Checker struct {
 
 	// HostServices adds the services and mounts of a stage's hosts.
 	HostServices bool
+	// PodNetwork adds traffic between pods to those, if the pod network was set up by hand.
+	PodNetwork bool
 	// AcceptOutage lets the removal of a node take the last replica of a workload.
 	AcceptOutage bool
 	// NotReplaced are the controllers whose evicted pods do not return, according to the approved plan.

@@ -26,6 +26,8 @@ type cluster struct {
 	nodes   map[model.HostID]node
 	pods    map[types.UID][]pod // by owner
 	leaving []model.HostID
+
+	hasPlugin bool // pods set up the pod network
 }
 
 type node struct {
@@ -64,7 +66,11 @@ func readCluster(ctx context.Context, api *kubeapi.Client) (cluster, error) {
 		c.nodes[n.Metadata.Name] = n
 	}
 
-	if err := api.EachPod(ctx, c.add); err != nil {
+	err = api.EachPod(ctx, func(p *corev1.Pod) {
+		c.add(p)
+		c.hasPlugin = c.hasPlugin || kubeapi.IsNetworkPlugin(*p)
+	})
+	if err != nil {
 		return cluster{}, err
 	}
 	return c, nil

@@ -1,6 +1,7 @@
 package baseline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 const (
 	dnsName      = "dns"
 	endpointName = "endpoint"
+	kubeletName  = "kubelet"
 	requestTime  = 3 * time.Second
 )
 
@@ -62,24 +64,32 @@ func webhooks(ctx context.Context, get kubeapi.Getter) (results, error) {
 	return found, err
 }
 
-// dnsServer returns the address of cluster DNS, or "" if it has no Service.
-func dnsServer(ctx context.Context, get kubeapi.Getter) (string, error) {
-	found, err := kubeapi.List(ctx, get, "/api/v1/namespaces/kube-system/services", nil, func(s corev1.Service) bool {
-		isDNS := s.Name == "kube-dns" || s.Name == "coredns"
-		return isDNS && net.ParseIP(s.Spec.ClusterIP) != nil
-	})
-	if len(found) == 0 {
-		return "", err
+// dnsService returns the cluster IP of cluster DNS, or "" if it has no Service.
+func dnsService(ctx context.Context, get kubeapi.Getter) (string, error) {
+	services, err := kubeapi.List[corev1.Service](ctx, get, "/api/v1/namespaces/kube-system/services", nil, nil)
+	dns, _ := kubeapi.DNSService(services)
+	return dns.Spec.ClusterIP, err
+}
+
+// kubeletResults has the outcome of a query through the API server, on which kubectl logs and exec depend.
+func kubeletResults(err error) results {
+	if err != nil {
+		return results{kubeletName: "the API server could not query it: " + err.Error()}
 	}
-	return net.JoinHostPort(found[0].Spec.ClusterIP, "53"), nil
+	return results{kubeletName: ""}
 }
 
 // tryDNS resolves a Service's name from a node, which also takes the node's Service routing and the pod network. SSH forwards only TCP.
-func tryDNS(ctx context.Context, from host.Dialer, server func() (string, error), domain string) (results, error) {
-	address, err := server()
-	if address == "" {
-		return nil, err
+// It uses the name server and the domain that the kubelet gives to new pods, or the cluster's if those are not known.
+func tryDNS(ctx context.Context, from host.Dialer, kubelet *kubeapi.KubeletDNS, server, domain string) (results, error) {
+	if kubelet != nil {
+		if len(kubelet.ClusterDNS) == 0 {
+			return results{dnsName: "the kubelet gives pods no cluster DNS server"}, nil
+		}
+		server = kubelet.ClusterDNS[0]
+		domain = cmp.Or(kubelet.ClusterDomain, domain)
 	}
+	address := net.JoinHostPort(server, "53")
 
 	ctx, cancel := context.WithTimeout(ctx, requestTime)
 	defer cancel()
@@ -92,7 +102,7 @@ func tryDNS(ctx context.Context, from host.Dialer, server func() (string, error)
 	}}
 
 	name := "kubernetes.default.svc." + strings.TrimSuffix(domain, ".") + "."
-	_, err = resolver.LookupIPAddr(ctx, name)
+	_, err := resolver.LookupIPAddr(ctx, name)
 	if failed, ok := errors.AsType[*net.DNSError](err); ok { // its own text names this machine's name server
 		return results{dnsName: fmt.Sprintf("a query for %s to %s over TCP failed: %s", name, address, failed.Err)}, nil
 	}

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"sync"
 
+	"quorate.dev/quorate/internal/check/podnetwork"
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/observe"
@@ -62,10 +64,13 @@ func (c *Checker) survey(ctx context.Context, ob *observe.Observation, b *Baseli
 	if s.err != nil {
 		return s
 	}
-	s.probes = lists.Where(c.probes(ctx, ob, s.api, b, before), func(p probe) bool { return before || len(b.Working[p.key()]) > 0 })
+	read := sync.OnceValues(func() (cluster, error) { return readCluster(ctx, s.api) })
+	all := slices.Concat(c.clusterProbes(ctx, ob, s.api, b, before), c.nodeProbes(ctx, ob, s.api, b, before),
+		c.hostProbes(ctx, ob, s.api, b, read))
+	s.probes = lists.Where(all, func(p probe) bool { return before || len(b.Working[p.key()]) > 0 })
 
 	var wg sync.WaitGroup
-	wg.Go(func() { s.cluster, s.err = readCluster(ctx, s.api) })
+	wg.Go(func() { s.cluster, s.err = read() })
 	host.Each(s.probes, func(i int, p probe) { s.probes[i].results, s.probes[i].err = p.run() })
 	wg.Wait()
 
@@ -74,7 +79,8 @@ func (c *Checker) survey(ctx context.Context, ob *observe.Observation, b *Baseli
 	return s
 }
 
-func (c *Checker) probes(ctx context.Context, ob *observe.Observation, api *kubeapi.Client, b *Baseline, before bool) []probe {
+// clusterProbes use the API.
+func (c *Checker) clusterProbes(ctx context.Context, ob *observe.Observation, api *kubeapi.Client, b *Baseline, before bool) []probe {
 	all := []probe{
 		{name: "apiservices", needsPods: true, run: func() (results, error) { return apiServices(ctx, api.Raw) }},
 		{name: "webhooks", needsPods: true, run: func() (results, error) { return webhooks(ctx, api.Raw) }},
@@ -84,22 +90,67 @@ func (c *Checker) probes(ctx context.Context, ob *observe.Observation, api *kube
 			return c.tryControllers(ctx, api, ob.Goal.Base.ImagePause, before)
 		}})
 	}
+	if id := b.Hosts[0]; ob.Have.Hosts[id].Roles.Has(model.ControlPlane) && !slices.Contains(b.Leaving, id) {
+		all = append(all, probe{name: tokensName, run: func() (results, error) { return c.tryToken(ctx, ob, api, b) }})
+	}
+	return all
+}
 
-	server := sync.OnceValues(func() (string, error) { return dnsServer(ctx, api.Raw) })
+// nodeProbes send requests from and to the stage's hosts, and another one.
+func (c *Checker) nodeProbes(ctx context.Context, ob *observe.Observation, api *kubeapi.Client, b *Baseline, before bool) (all []probe) {
+	service := sync.OnceValues(func() (string, error) { return dnsService(ctx, api.Raw) })
 	for _, id := range lists.Without(clients(ob, b.Hosts), b.Leaving) {
-		all = append(all,
+		settings := sync.OnceValues(func() (*kubeapi.KubeletDNS, error) { return kubeapi.ReadKubeletDNS(ctx, api.Raw, string(id)) })
+		kubelet := probe{name: kubeletName, host: id, needsPods: true, run: func() (results, error) {
+			_, err := settings()
+			return kubeletResults(err), nil
+		}}
+
+		all = append(all, kubelet,
 			probe{name: dnsName, host: id, needsPods: true, announces: true, run: func() (results, error) {
-				return tryDNS(ctx, c.host(ob, id), server, ob.Goal.File.Spec.Network.DNSDomain)
+				server, err := service()
+				if server == "" {
+					return nil, err
+				}
+				var own *kubeapi.KubeletDNS
+				if before || len(b.Working[kubelet.key()]) > 0 { // query the same server as before
+					own, _ = settings() // the other probe reports the error
+				}
+				return tryDNS(ctx, c.host(ob, id), own, server, ob.Goal.File.Spec.Network.DNSDomain)
 			}},
 			probe{name: endpointName, host: id, run: func() (results, error) { return c.tryEndpoint(ctx, ob, id) }})
 	}
 
-	if c.HostServices {
-		for _, id := range b.Hosts {
-			p := probe{name: "host", host: id}
-			p.run = func() (results, error) { return inspectHost(ctx, c.host(ob, id), b.Working[p.key()]) }
-			all = append(all, p)
-		}
+	ids := peers(ob, b)
+	for _, id := range ids {
+		all = append(all, probe{name: "connections", host: id, run: func() (results, error) {
+			return tryConnections(ctx, c.host(ob, id), connections(ob, id, ids))
+		}})
+	}
+	return all
+}
+
+// hostProbes check what only a script or a reboot disturbs.
+func (c *Checker) hostProbes(ctx context.Context, ob *observe.Observation, api *kubeapi.Client, b *Baseline,
+	read func() (cluster, error)) (all []probe) {
+	if !c.HostServices {
+		return nil
+	}
+	for _, id := range b.Hosts {
+		p := probe{name: "host", host: id}
+		p.run = func() (results, error) { return inspectHost(ctx, c.host(ob, id), b.Working[p.key()]) }
+		all = append(all, p)
+	}
+
+	// A roll requires any other pod network to work. Of one that was set up by hand, only the time before the stage tells what to expect.
+	nodes := lists.Where(b.Hosts, func(id model.HostID) bool { return ob.Have.Hosts[id].Roles.Node() })
+	if c.PodNetwork && len(nodes) > 0 && ob.Goal.File.Spec.Network.CNI == spec.CNINone {
+		all = append(all, probe{name: podnetwork.Check, needsPods: true, announces: true, run: func() (results, error) {
+			if now, err := read(); err != nil || now.hasPlugin {
+				return nil, err
+			}
+			return c.tryPodNetwork(ctx, ob, api, nodes)
+		}})
 	}
 	return all
 }

@@ -31,7 +31,7 @@ func (o *objects) oldestContainer(id model.HostID) (pod corev1.Pod, name string)
 // logFailure returns the reason why the kubelet cannot read the log of a node's oldest container, or "". The kubelet sends that error as
 // the body of a successful response, so logFailure requests zero lines, with timestamps, to tell the two apart.
 func (o *objects) logFailure(ctx context.Context, get kubeapi.Getter, id model.HostID) (failure string) {
-	ctx, cancel := context.WithTimeout(ctx, kubeletWait)
+	ctx, cancel := context.WithTimeout(ctx, kubeapi.KubeletTime)
 	defer cancel()
 	p, container := o.oldestContainer(id)
 	if container == "" {

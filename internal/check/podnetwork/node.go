@@ -4,16 +4,13 @@ import (
 	"cmp"
 	"context"
 	_ "embed"
-	"encoding/json"
 	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
@@ -24,11 +21,8 @@ import (
 //go:embed locate.sh
 var locateText string
 
-const (
-	// startTries is how many times a host polls for a new pod, over 5 seconds, before the API is queried for the cause of the delay.
-	startTries  = 25
-	kubeletWait = 5 * time.Second
-)
+// startTries is how many times a host polls for a new pod, over 5 seconds, before the API is queried for the cause of the delay.
+const startTries = 25
 
 // node is a Ready node under test.
 type node struct {
@@ -95,30 +89,14 @@ func cgroup(p corev1.Pod) string {
 
 // askKubelet reads the kubelet's effective DNS settings from /configz.
 func (c Cluster) askKubelet(ctx context.Context, n *node) error {
-	ctx, cancel := context.WithTimeout(ctx, kubeletWait)
-	defer cancel()
-	text, err := c.API.Raw(ctx, kubeapi.NodePath(string(n.id))+"/proxy/configz", nil)
-	if apierrors.IsMethodNotSupported(err) { // enableDebuggingHandlers is off
-		return nil
-	} else if ctx.Err() != nil && err != nil {
-		return fmt.Errorf("no response within %s", kubeletWait)
-	} else if err != nil {
+	live, err := kubeapi.ReadKubeletDNS(ctx, c.API.Raw, string(n.id))
+	if live == nil {
 		return err
 	}
-	var live struct {
-		KubeletConfig struct {
-			ClusterDNS    []string
-			ClusterDomain string
-			ResolvConf    string
-		}
-	}
-	if err := json.Unmarshal(text, &live); err != nil {
-		return err
-	}
-	n.resolvConf = live.KubeletConfig.ResolvConf
-	servers := parseAddresses(strings.Join(live.KubeletConfig.ClusterDNS, " "))
+	n.resolvConf = live.ResolvConf
+	servers := parseAddresses(strings.Join(live.ClusterDNS, " "))
 	if n.noResolver = len(servers) == 0; !n.noResolver {
-		domain := cmp.Or(strings.TrimSuffix(live.KubeletConfig.ClusterDomain, "."), c.Seen.Goal.File.Spec.Network.DNSDomain)
+		domain := cmp.Or(strings.TrimSuffix(live.ClusterDomain, "."), c.Seen.Goal.File.Spec.Network.DNSDomain)
 		n.resolvers = lists.Add(n.resolvers, resolver{servers[0], domain})
 	}
 	return nil

@@ -77,20 +77,7 @@ func (o *objects) apiService() netip.Addr {
 	return clusterIP(o.service(metav1.NamespaceDefault, apiName))
 }
 
-// dnsService returns the cluster DNS Service, regardless of what its installer named it.
-func (o *objects) dnsService() (corev1.Service, bool) {
-	all := lists.Where(o.services, func(s corev1.Service) bool {
-		return s.Namespace == metav1.NamespaceSystem && clusterIP(s).IsValid() && hasDNSPort(s, corev1.ProtocolUDP)
-	})
-	if s, found := lists.Find(all, func(s corev1.Service) bool { return s.Name == "kube-dns" || s.Name == "coredns" }); found {
-		return s, true
-	}
-	return lists.Find(all, func(corev1.Service) bool { return true })
-}
-
-func hasDNSPort(s corev1.Service, protocol corev1.Protocol) bool {
-	return slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == dnsPort && p.Protocol == protocol })
-}
+func (o *objects) dnsService() (corev1.Service, bool) { return kubeapi.DNSService(o.services) }
 
 func hasNodePort(s corev1.Service) bool {
 	return slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort != 0 })

@@ -15,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -72,7 +73,7 @@ func (o *objects) requestsOf(nodes []*node, i int) (all []request) {
 		all = append(all, request{kind: toDNS, to: netip.AddrPortFrom(r.address, dnsPort), data: query(r.domain, api),
 			what: "cluster DNS at " + r.address.String()})
 	}
-	if s, found := o.dnsService(); found && hasDNSPort(s, corev1.ProtocolTCP) {
+	if s, found := o.dnsService(); found && kubeapi.HasDNSPort(s, corev1.ProtocolTCP) {
 		all = append(all, request{kind: toService, to: netip.AddrPortFrom(clusterIP(s), dnsPort), data: "-",
 			what: "the Service " + s.Namespace + "/" + s.Name})
 	}

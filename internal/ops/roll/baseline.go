@@ -6,14 +6,17 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/check/baseline"
+	"quorate.dev/quorate/internal/check/podnetwork"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/util/finding"
 )
 
 // newChecker keeps the baselines in the roll's own directory, so that they do not hold up an apply that repairs a cordoned node.
 func (r *Roll) newChecker() *baseline.Checker {
 	c := r.Change.Checker(path.Join(r.dir(), "baseline.json"))
 	c.HostServices = true
+	c.PodNetwork = finding.Finding{Level: finding.Error, Check: podnetwork.Check}.Blocks(r.IgnoreHostChecks)
 	c.Accepted = slices.Concat(c.Accepted, r.Recipe.Retires)
 	return c
 }

@@ -85,6 +85,7 @@ func TestLive(t *testing.T) {
 	t.Run("kubeadm CoreDNS", func(t *testing.T) { l.kubeadmCoreDNS(ctx, t, c) })
 	t.Run("fixed servers", func(t *testing.T) { fixedServers(ctx, t, c) })
 	t.Run("tokens", func(t *testing.T) { l.tokens(ctx, t, c) })
+	t.Run("account tokens", func(t *testing.T) { accountTokens(ctx, t, c) })
 	t.Run("kubelets", func(t *testing.T) { l.kubelets(ctx, t, c) })
 	t.Run("users", func(t *testing.T) { l.users(ctx, t, c) })
 	t.Run("administrators", func(t *testing.T) { l.administrators(ctx, t, c) })

@@ -73,6 +73,25 @@ func (l *live) tokens(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	}
 }
 
+// accountTokens checks that the server accepts a token that it has issued, and says why it rejects a damaged one.
+func accountTokens(ctx context.Context, t *testing.T, c *kubeapi.Client) {
+	var issued kubeapi.AccountToken
+	testenv.Eventually(t, patience, "the ServiceAccount exists", func() (err error) {
+		issued, err = c.RequestToken(ctx, metav1.NamespacePublic, "default")
+		return err
+	})
+	if rejection, err := c.ReviewToken(ctx, issued.Token); rejection != "" || err != nil || issued.Expires.Before(time.Now()) {
+		t.Errorf("a token that expires at %s: %q, %v", issued.Expires, rejection, err)
+	}
+	if rejection, err := c.ReviewToken(ctx, issued.Token[:len(issued.Token)-8]); rejection == "" || err != nil {
+		t.Errorf("a damaged token: %q, %v", rejection, err)
+	}
+
+	if _, err := c.RequestToken(ctx, metav1.NamespacePublic, "absent"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("an absent account: %v", err)
+	}
+}
+
 // kubelets checks that a kubelet can renew the certificate that quorate issued, but cannot get one for another node.
 func (l *live) kubelets(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 	const requests = "/apis/certificates.k8s.io/v1/certificatesigningrequests"

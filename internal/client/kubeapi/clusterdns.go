@@ -1,0 +1,64 @@
+package kubeapi
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// KubeletTime is the timeout of a request that an API server passes on to a kubelet.
+const KubeletTime = 5 * time.Second
+
+// DNSService finds the Service of cluster DNS, regardless of what its installer named it.
+func DNSService(services []corev1.Service) (corev1.Service, bool) {
+	all := lists.Where(services, func(s corev1.Service) bool {
+		return s.Namespace == metav1.NamespaceSystem && net.ParseIP(s.Spec.ClusterIP) != nil && HasDNSPort(s, corev1.ProtocolUDP)
+	})
+	if s, found := lists.Find(all, func(s corev1.Service) bool { return s.Name == "kube-dns" || s.Name == "coredns" }); found {
+		return s, true
+	}
+	return lists.Find(all, func(corev1.Service) bool { return true })
+}
+
+// HasDNSPort reports whether a Service has port 53.
+func HasDNSPort(s corev1.Service, protocol corev1.Protocol) bool {
+	return slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == 53 && p.Protocol == protocol })
+}
+
+// KubeletDNS has the settings from which a kubelet writes its pods' resolv.conf.
+type KubeletDNS struct {
+	ClusterDNS    []string
+	ClusterDomain string
+	ResolvConf    string
+}
+
+// ReadKubeletDNS queries a running kubelet through the API server. The result is nil if the kubelet responds without its settings.
+func ReadKubeletDNS(ctx context.Context, get Getter, node string) (*KubeletDNS, error) {
+	ctx, cancel := context.WithTimeout(ctx, KubeletTime)
+	defer cancel()
+
+	text, err := get(ctx, NodePath(node)+"/proxy/configz", nil)
+	switch {
+	case apierrors.IsMethodNotSupported(err): // enableDebuggingHandlers is off
+		return nil, nil
+	case err != nil && ctx.Err() != nil:
+		return nil, fmt.Errorf("no response within %s", KubeletTime)
+	case err != nil:
+		return nil, err
+	}
+
+	var live struct{ KubeletConfig KubeletDNS }
+	if err := json.Unmarshal(text, &live); err != nil {
+		return nil, err
+	}
+	return &live.KubeletConfig, nil
+}
