@@ -56,6 +56,7 @@ var checks = []check{
 	{(*Change).checkDropIns, []exemption{emergencies}},
 	{(*Change).checkUpgrade, []exemption{emergencies, withoutFile}},
 	{(*Change).checkOlderFile, []exemption{emergencies, withoutFile}},
+	{(*Change).checkControllers, []exemption{emergencies, withoutFile}},
 	{refuseWhile(observe.StillRunning), []exemption{emergencies, destruction, except("it waits for the script", Rolling)}},
 	{refuseWhile(observe.Interrupted), []exemption{emergencies, destruction, except("its plan finishes them", Applying, Rotating)}},
 	{refuseWhile(observe.Paused), []exemption{emergencies, destruction,
