@@ -33,6 +33,7 @@ type Baseline struct {
 
 	Working   map[string][]string `json:"working"` // names, by the probe that reported them
 	Workloads workloads           `json:"workloads"`
+	Settings  []settings          `json:"settings,omitempty"`
 
 	token              kubeapi.AccountToken
 	deadline, reported time.Time
@@ -55,8 +56,10 @@ type Checker struct {
 	NotReplaced []types.UID
 
 	changed      []model.HostID
-	said         []string // names
-	controllers  results  // their latest result
+	said         []string              // names
+	controllers  results               // their latest result
+	candidates   map[string]*candidate // by the key of their probe
+	settings     []settings
 	kubeletTried bool
 }
 

@@ -62,6 +62,7 @@ func (c *Checker) Load(ctx context.Context, ob *observe.Observation, id model.Ho
 		return nil, nil
 	}
 	c.changed = lists.Add(c.changed, b.Changed...)
+	c.remember(b.Settings...)
 	return &b, nil
 }
 

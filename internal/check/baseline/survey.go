@@ -66,7 +66,7 @@ func (c *Checker) survey(ctx context.Context, ob *observe.Observation, b *Baseli
 	}
 	read := sync.OnceValues(func() (cluster, error) { return readCluster(ctx, s.api) })
 	all := slices.Concat(c.clusterProbes(ctx, ob, s.api, b, before), c.nodeProbes(ctx, ob, s.api, b, before),
-		c.hostProbes(ctx, ob, s.api, b, read))
+		c.electionProbes(ctx, ob, b), c.hostProbes(ctx, ob, s.api, b, read))
 	s.probes = lists.Where(all, func(p probe) bool { return before || len(b.Working[p.key()]) > 0 })
 
 	var wg sync.WaitGroup

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/certs"
+	"quorate.dev/quorate/internal/reconcile/step/nodes"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -110,12 +111,14 @@ func (c *Change) endsWayBack(s plan.Step) bool {
 }
 
 // abandonsPods reports whether a node is removed without a drain, because its kubelet is down. Its containers may run until the cleanup,
-// which must therefore come before the garbage collector has their pods replaced. With an API server, an earlier step stops them.
+// which must therefore come before the garbage collector has their pods replaced. On a control plane node that still serves, or did
+// so when its removal began, an earlier step stops them.
 func (c *Change) abandonsPods(id model.HostID) bool {
 	h := c.Seen.Have.At(id)
 	undrained := h.Node.Registered.Is(true) && !h.Node.Drained.Is(true)
 	kubeletDown := h.Up() && !h.Runs(model.Kubelet)
-	return baseline.Leaves(c.Seen, id) && undrained && kubeletDown && !h.Runs(model.APIServer)
+	stoppedFirst := c.Seen.Have.IsCritical(id) && (nodes.Serves(h) || c.Seen.Facts[id].HasBaseline)
+	return baseline.Leaves(c.Seen, id) && undrained && kubeletDown && !stoppedFirst
 }
 
 // disrupts leaves out the hosts that are down or that this run adds, because nothing worked on them before.
@@ -155,6 +158,7 @@ func (m *comparison) take(ctx context.Context, ob *observe.Observation, ids []mo
 	}
 
 	b := m.Take(ctx, ob, ids)
+	m.SaveSettings(ctx, ob, b)
 	m.Store(ctx, ob, b, lists.Without(ids, hostsOf(m.postponed)))
 	m.current = append(m.current, b)
 	return ctx.Err()

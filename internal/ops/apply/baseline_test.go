@@ -80,13 +80,21 @@ func TestCleanupOfAnUndrainedNodeDoesNotWait(t *testing.T) {
 	for _, id := range []model.HostID{"w3", "cp4", "cp5"} {
 		c.Seen.Have.Edit(id, func(h *model.Host) { run.Pause(h, model.Kubelet) })
 	}
-	c.Seen.Have.Edit("cp5", func(h *model.Host) { run.Pause(h, model.APIServer) })
+	c.Seen.Have.Edit("cp4", func(h *model.Host) { run.Pause(h, model.APIServer) })
+	for component := range model.NumComponents {
+		c.Seen.Have.Edit("cp5", func(h *model.Host) { run.Pause(h, component) })
+	}
 
 	for id, waits := range map[model.HostID]bool{"w3": false, "w4": true, "cp4": true, "cp5": false} {
 		clean := nodes.Clean{Host: precond.On(id, &model.Host{})}
 		if c.endsWayBack(clean) != waits || c.disrupts(clean, c.Seen) != waits {
 			t.Errorf("%s: want waiting: %t", id, waits)
 		}
+	}
+
+	c.Seen.Facts["cp5"] = inspect.Facts{Marker: "t", HasBaseline: true}
+	if !c.endsWayBack(nodes.Clean{Host: precond.On("cp5", &model.Host{})}) {
+		t.Error("the cleanup does not wait after an interrupted removal has stopped the node")
 	}
 }
 

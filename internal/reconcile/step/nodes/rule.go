@@ -36,7 +36,7 @@ func LeaveRule(have, want model.Cluster) (out []plan.Step) {
 		if at.Undrained(h) {
 			out = append(out, Drain{Host: at})
 		}
-		if h.Up() && serves(&h) {
+		if h.Up() && Serves(&h) {
 			out = append(out, Stop{at})
 		}
 		// Propose these even if the facts are unknown, since etcd and the API may come back.
@@ -53,8 +53,8 @@ func LeaveRule(have, want model.Cluster) (out []plan.Step) {
 	return out
 }
 
-// serves reports whether a host runs any component that the step Stop would stop.
-func serves(h *model.Host) bool {
+// Serves reports whether a host runs any component that the step Stop would stop.
+func Serves(h *model.Host) bool {
 	for v := range model.NumComponents {
 		if !run.Stays(v) && h.Runs(v) {
 			return true
