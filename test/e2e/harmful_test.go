@@ -231,6 +231,9 @@ func (s harmfulSetting) set(t *testing.T, c *cluster, values spec.Values) {
 	})
 }
 
+// runsWithout succeeds if the process $1 runs, and its arguments do not contain $2.
+const runsWithout = `pid=$(pidof -s "$1") && ps -ww -o args= "$pid" | grep -vF -e "$2"`
+
 func (s harmfulSetting) restoreByHand(t *testing.T, c *cluster, host, path string) {
 	if !strings.Contains(c.on(t, host, `cat "$1"`, path), s.value) {
 		return
@@ -240,8 +243,7 @@ func (s harmfulSetting) restoreByHand(t *testing.T, c *cluster, host, path strin
 	if s.component == "kubelet" {
 		c.on(t, host, `systemctl restart kubelet`)
 	}
-	c.awaitScript(t, s.component+" runs as before on "+host, host, `pid=$(pidof -s "$1") && ps -ww -o args= "$pid" | grep -vF -e "$2"`,
-		s.component, s.value)
+	c.awaitScript(t, s.component+" runs as before on "+host, host, runsWithout, s.component, s.value)
 }
 
 // restoreInCluster takes the setting out of kubeadm's ConfigMaps, where deleting it from the cluster file would leave it.

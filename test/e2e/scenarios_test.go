@@ -117,6 +117,9 @@ var scenarios = []scenario{
 	{"units-expired", inRelease, 60, hosts(1, 1), nil, testExpiredUnits, handWritten},
 
 	// What worked before a change works after it: operators' mistakes, and PostgreSQL under writes.
+	{"controllers-roll-back", inRelease, 200, createdPair, createdPair, testControllersRollBack, nil},
+	{"adopt-controllers-roll-back", inRelease, 300, kubeadmUpgraded, kubeadmUpgraded, testControllersRollBack, nil},
+	{"no-false-alarms", inRelease, 120, kubeadmUpgraded, kubeadmUpgraded, testNoFalseAlarms, rolling},
 	{"harmful-changes", inRelease, 1200, kubeadmUpgraded, nil, testHarmfulChanges, rolling},
 	{"patroni-roll", inRelease, 600, patroniOutdated, patroniOutdated, testPatroniRoll, patroni},
 	{"patroni-upgrade", inRelease, 400, patroniOutdated, patroniUpgraded, testPatroniUpgrade, patroni},
@@ -326,6 +329,8 @@ var scenarios = []scenario{
 	{"bench-adopt-change", benchmark, 300, kubekey.adopted, nil, testInstallerFigures, nil},
 	{"bench-roll", benchmark, 360, hosts(3, 2).created(), nil, testRollFigures, nil},
 	{"bench-patroni", benchmark, 840, patroniUpgraded, nil, testPatroniFigures, patroni},
+	{"bench-baseline-upgrade", benchmark, 600, nil, nil, testUpgradeBesideFourthRelease, nil},
+	{"bench-baseline-pods", benchmark, 180, createdPair, nil, testComparisonWithManyPods, nil},
 	{"bench-haproxy", benchmark, 110, hosts(1, 1, "--load-balancers", "2"), nil, testHAProxy, nil},
 	{"bench-lb-kinds", benchmark, 300, hosts(3, 1, "--load-balancers", "2"), nil, testKinds, nil},
 	{"bench-drill-all", benchmark, 2700, drillable, nil, testDrillAll, nil},

@@ -1,0 +1,87 @@
+//go:build lab
+
+package e2e
+
+import (
+	"fmt"
+	"testing"
+
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
+)
+
+// busyWorkload is a Deployment with two pods on cp2. Its parameters are a name, and the arguments of the test image.
+const busyWorkload = `---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: %[1]s, namespace: busy}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: %[1]s}}
+  template:
+    metadata: {labels: {app: %[1]s}}
+    spec:
+      terminationGracePeriodSeconds: 1
+      nodeSelector: {kubernetes.io/hostname: cp2}
+      tolerations: [{key: node-role.kubernetes.io/control-plane, operator: Exists}]
+      containers: [{name: app, image: "` + testImage + `", imagePullPolicy: Never, args: [%[2]s]}]
+`
+
+// testNoFalseAlarms rolls a node while other people scale, roll out and delete its workloads, a Job ends, and pods crash as before.
+func testNoFalseAlarms(t *testing.T, c *cluster) {
+	kubectl := func(args ...string) { c.kubectl(t, "cp1", append([]string{"-n", "busy"}, args...)...) }
+	for _, h := range c.of("") {
+		c.on(t, h, `PATH=$PATH:/opt/quorate/bin; ctr -n k8s.io images import --local "$1"`, images)
+	}
+	kubectl("create", "namespace", "busy")
+	for name, args := range map[string]string{"scaled": "serve", "updated": "serve", "deleted": "serve", "crashing": "wrong"} {
+		c.create(t, "cp1", fmt.Sprintf(busyWorkload, name, args))
+	}
+	kubectl("create", "job", "report", "--image="+testImage, "--", "/quorate-test", "sleep")
+	c.awaitKubectl(t, "the pods run", "cp1", "-n", "busy", "wait", "pods", "-l", "app!=crashing", "--for=condition=Ready")
+	c.awaitKubectl(t, "the others crash-loop", "cp1", "-n", "busy", "wait", "pods", "-l", "app=crashing",
+		"--for=jsonpath={.status.containerStatuses[0].restartCount}=3")
+
+	args := []string{"cp2", "--reboot", "never", "--accept-outage", "--ready-timeout=2m",
+		"--command", "until rm /run/e2e-go 2>/dev/null; do sleep 0.2; done"}
+	c.roll(t, append(args, "--dry-run")...).want(t, 2).says(t, "already not working", "deployment/busy/crashing")
+
+	r := c.beginTo(t, append([]string{"roll"}, args...)...)
+	r.reachesStep(t, "script", "cp2")
+	kubectl("scale", "deployment/scaled", "--replicas=1")
+	kubectl("rollout", "restart", "deployment/updated")
+	kubectl("delete", "deployment/deleted")
+	kubectl("patch", "job/report", "-p", `{"spec": {"activeDeadlineSeconds": 1}}`)
+	c.on(t, "cp2", "touch /run/e2e-go")
+
+	if code := r.end(); code != 0 {
+		t.Fatalf("roll: exit %d\n%s%s", code, timeline(r.seen), said(r))
+	}
+	kubectl("delete", "namespace", "busy")
+}
+
+// testControllersRollBack applies a setting that harms only a leader. quorate is killed after the first host, and resumes as on another
+// machine.
+func testControllersRollBack(t *testing.T, c *cluster) {
+	harm := harmfulSetting{component: "kube-controller-manager", key: "controllers", value: "-deployment-controller"}
+	before := file(t, c.File)
+	harm.set(t, c, spec.Values{harm.value + ",*,bootstrapsigner,tokencleaner"})
+
+	c.begin(t, briefChecks).killedAfter(t, "run-kube-controller-manager")
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	r := c.apply(t, briefChecks).want(t, 1).says(t, "no controller has created the pod", "is restarting with its previous settings")
+	t.Log(r.err)
+
+	for _, h := range c.controlPlanes() {
+		c.awaitScript(t, "the controller manager runs as before on "+h, h, runsWithout, harm.component, harm.value)
+	}
+	c.kubectl(t, "cp1", "create", "deployment", "later", "--replicas=0", "--image="+testImage)
+	c.awaitKubectl(t, "the controllers act", "cp1", "wait", "deployment/later", "--for=condition=Available")
+	c.kubectl(t, "cp1", "delete", "deployment/later")
+
+	testenv.WriteFile(t, c.File, before, 0o644)
+	if c.isKubeadm(t) { // deleting the flag would leave it in kubeadm's configuration
+		harm.set(t, c, spec.Values{"*,bootstrapsigner,tokencleaner"})
+	}
+	c.converge(t)
+}
