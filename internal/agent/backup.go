@@ -69,10 +69,10 @@ func (r *round) backUp(ctx context.Context, errStorage error) {
 	defer cancel()
 	r.report.Backup = Uploaded{Location: r.Keep.Backup.Location(), Missing: missing, Storage: r.uploads.Storage.ID,
 		OnRootFS: r.uploads.Storage.Mount == "/"}
-	available := r.try(uploading+" to "+r.report.Backup.Location, errStorage)
+	available := r.tryBackup("upload to "+r.report.Backup.Location, errStorage)
 	if r.ControlPlane {
 		if available {
-			r.try(uploading+" the cluster's keys to "+r.report.Backup.Location, r.backUpKeys(ctx))
+			r.tryBackup("upload the cluster's keys to "+r.report.Backup.Location, r.backUpKeys(ctx))
 		}
 		if r.uploads.Keys.Target == r.target() {
 			r.report.Backup.Keys = r.uploads.Keys.At.UTC().Truncate(time.Second)
@@ -93,10 +93,10 @@ func (r *round) backUpSnapshots(ctx context.Context, available bool) {
 			continue
 		}
 		if available && !s.Mark.Uploaded && s.Refused == "" && exists(s.Path) {
-			available = r.try(uploading+" "+s.Path+" to "+r.report.Backup.Location, r.backUpSnapshot(ctx, s))
+			available = r.tryBackup("upload "+s.Path+" to "+r.report.Backup.Location, r.backUpSnapshot(ctx, s))
 		}
 		if s.Refused != "" && i == len(r.uploads.Snapshots)-1 && r.now.Sub(s.Mark.At) < r.every() {
-			r.try(verifying+" "+s.Path, errors.New("a restore would refuse it: "+s.Refused))
+			r.tryBackup("verify the snapshot "+s.Path, errors.New("a restore would refuse it: "+s.Refused))
 		}
 		if s.Mark.Uploaded && r.report.Backup.Snapshot.IsZero() {
 			r.report.Backup.Snapshot = s.Mark.At.UTC().Truncate(time.Second)

@@ -58,6 +58,8 @@ type Report struct {
 	Backup   Uploaded  `json:"backup,omitzero"`
 	// Resumed is the last run whose time was more than a day from that of the run before: the host was off, or its clock was set.
 	Resumed time.Time `json:"resumed,omitzero"`
+	// BackupProblems is nil in the report of an older timer, so read it with BackupFailures.
+	BackupProblems []string `json:"backupProblems,omitzero"`
 }
 
 // Uploaded describes what one host has contributed to the complete backups in a location.

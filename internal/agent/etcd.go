@@ -74,7 +74,7 @@ func (r *round) etcd(ctx context.Context) error {
 	all, done := r.members(ctx, list, config)
 	defer done()
 	r.measure(own, all.Poll(ctx))
-	r.try(saving, r.snapshot(ctx, c, list))
+	r.tryBackup("save a snapshot", r.snapshot(ctx, c, list))
 	if worthDefrag(own, r.DefragMin) && len(all) >= 3 { // a smaller cluster needs an operator's consent
 		r.try("defragment its etcd member", r.changing("defragment etcd", func() error {
 			return r.inTurn(ctx, c, func(ctx context.Context) error { return r.defragment(ctx, c, config, own.ID) })

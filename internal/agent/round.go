@@ -23,8 +23,6 @@ import (
 const (
 	askTime   = 5 * time.Second // the timeout for one request to etcd, an API server or a port
 	deedsKept = 20
-
-	readingKeys = "read the cluster's keys" // without them, a control plane node saves and uploads nothing
 )
 
 // errBusy means that another process holds a lock. The task that needs it is left for a later run.
@@ -66,9 +64,10 @@ func (r *round) run(ctx context.Context) error {
 	_ = readJSON(r.at.Own.Keep.Report, &r.report) // if missing, the newest snapshot is uploaded again
 	r.readUploads()
 	r.report.Problems = []string{}
+	r.report.BackupProblems = []string{}
 	r.watchClock()
 	errStorage := r.checkStorage()
-	if !r.ControlPlane || r.try(readingKeys, r.readKeys()) {
+	if !r.ControlPlane || r.tryBackup("read the cluster's keys", r.readKeys()) {
 		r.certificates(ctx)
 		if r.ControlPlane {
 			r.try("query its API server", r.serveNodes(ctx))
@@ -121,6 +120,14 @@ func (r *round) try(what string, err error) bool {
 		r.report.Problems = append(r.report.Problems, fmt.Sprintf("could not %s: %v", what, err))
 	}
 	return err == nil
+}
+
+// tryBackup is try for a task whose failure means that there is no new backup.
+func (r *round) tryBackup(what string, err error) bool {
+	before := len(r.report.Problems)
+	ok := r.try(what, err)
+	r.report.BackupProblems = append(r.report.BackupProblems, r.report.Problems[before:]...)
+	return ok
 }
 
 func (r *round) did(format string, args ...any) {

@@ -23,13 +23,17 @@ const (
 	stamp    = "20060102T150405Z"
 )
 
-// The tasks whose failure means that there is no new backup.
-const saving, verifying, uploading = "save a snapshot", "verify the snapshot", "upload"
+// oldBackupTasks is the wording that older timers have stored on hosts. It must not follow changes to the current messages.
+var oldBackupTasks = []string{"read the cluster's keys", "save a snapshot", "verify the snapshot", "upload"}
 
 // BackupFailures returns the problems that prevented a snapshot from being saved, verified or uploaded.
 func (r Report) BackupFailures() []string {
+	if r.BackupProblems != nil {
+		return r.BackupProblems
+	}
+
 	return lists.Where(r.Problems, func(p string) bool {
-		return slices.ContainsFunc([]string{readingKeys, saving, verifying, uploading}, func(task string) bool {
+		return slices.ContainsFunc(oldBackupTasks, func(task string) bool {
 			return strings.HasPrefix(p, "could not "+task)
 		})
 	})
@@ -126,7 +130,7 @@ func (r *round) shelve(ctx context.Context) error {
 	r.metrics.set(snapshotAt, max(0, r.report.Snapshot.At.Unix()), "place", "folder")
 	if of.S3 != nil {
 		if len(all) > 0 {
-			r.try(uploading+" "+all[0].Path, r.send(ctx, all[0]))
+			r.tryBackup("upload "+all[0].Path, r.send(ctx, all[0]))
 		}
 		r.metrics.set(snapshotAt, max(0, r.report.Sent.At.Unix()), "place", "s3")
 	}
