@@ -61,22 +61,27 @@ type Seen struct {
 	repelled      []corev1.Pod // pods that every node repels with a taint
 }
 
+// query is one of the concurrent requests of Gather, which reports failures in the order in which it asked.
+type query struct {
+	what string
+	err  error
+}
+
 // Gather collects diagnostics from the hosts and, if api is not nil, from an API server.
 func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID]host.Host, api *kubeapi.Client) *Seen {
 	s := &Seen{Observation: ob, now: time.Now(), hosts: map[model.HostID]host.Reply{}, podLogs: map[string]string{}}
 	s.processes = map[model.HostID]*processes{}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
+	var queries []*query
 	ask := func(what string, do func() error) {
-		wg.Go(func() {
-			if err := do(); err != nil {
-				mu.Lock()
-				defer mu.Unlock()
-				s.unknown = append(s.unknown, fmt.Sprintf("%s could not be checked: %v", what, err))
-			}
-		})
+		q := &query{what: what}
+		queries = append(queries, q)
+		wg.Go(func() { q.err = do() })
 	}
 	for _, id := range ob.LoggedIn() {
+		processQuery := &query{what: "the processes on " + string(id)}
+		queries = append(queries, processQuery)
 		ask("disks and logs of "+string(id), func() error {
 			at := ob.Goal.LayoutOn(id)
 			script := host.Script{What: "collect diagnostics",
@@ -88,8 +93,10 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 			a, err := host.Inspect(ctx, hosts[id], script)
 			mu.Lock()
 			defer mu.Unlock()
-			if s.hosts[id], s.processes[id] = a, running; err == nil && failed != nil {
-				s.unknown = append(s.unknown, fmt.Sprintf("the processes on %s could not be checked: %v", id, failed))
+			s.hosts[id] = a
+			s.processes[id] = running
+			if err == nil {
+				processQuery.err = failed
 			}
 			return err
 		})
@@ -102,6 +109,12 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 	rules.MigrationRules = nil     // migration would write files
 	s.kubeconfig, _ = rules.Load() // kubectl reports an unreadable kubeconfig
 	wg.Wait()
+
+	for _, q := range queries {
+		if q.err != nil {
+			s.unknown = append(s.unknown, fmt.Sprintf("%s could not be checked: %v", q.what, q.err))
+		}
+	}
 	s.locate(ctx, hosts)
 	if api == nil {
 		why := "no API server could be queried"
@@ -110,7 +123,6 @@ func Gather(ctx context.Context, ob *observe.Observation, hosts map[model.HostID
 		}
 		s.unknown = append(s.unknown, "nodes, pods and webhooks could not be checked: "+why)
 	}
-	slices.Sort(s.unknown)
 	return s
 }
 

@@ -28,16 +28,21 @@ var kinds = map[string]Kind{"balancer": LoadBalancer, "unit": Unit, "manifest": 
 // OnHosts searches the hosts concurrently. notChecked describes what could not be searched.
 func (c Cluster) OnHosts(ctx context.Context, hosts []host.Host, at layout.Layout) (out []Mention, notChecked []string) {
 	var mu sync.Mutex
+	omitted := map[string][]string{}
 	host.Each(hosts, func(_ int, h host.Host) {
 		seen, not, err := c.searchHost(ctx, h, at, "")
 		mu.Lock()
 		defer mu.Unlock()
-		out, notChecked = append(out, seen...), append(notChecked, not...)
+		out = append(out, seen...)
 		if err != nil {
-			notChecked = append(notChecked, err.Error())
+			not = append(not, err.Error())
 		}
+		omitted[h.Name()] = not
 	})
-	slices.Sort(notChecked)
+
+	for _, name := range slices.Sorted(maps.Keys(omitted)) {
+		notChecked = append(notChecked, omitted[name]...)
+	}
 	return out, notChecked
 }
 

@@ -62,7 +62,8 @@ func (g *Guard) anyVoter(ctx context.Context) (*etcd.Client, error) {
 // quota. Otherwise, it returns the warnings to show before confirmation.
 func MayDisarm(alarms []Alarm, seen observe.EtcdView) (notes []string, err error) {
 	space := false
-	for _, a := range alarms {
+	byHost := func(a, b Alarm) int { return cmp.Or(cmp.Compare(a.Host, b.Host), cmp.Compare(a.Member, b.Member)) }
+	for _, a := range slices.SortedFunc(slices.Values(alarms), byHost) {
 		switch a.Kind {
 		case etcd.NoSpace:
 			space = true
@@ -92,7 +93,6 @@ func MayDisarm(alarms []Alarm, seen observe.EtcdView) (notes []string, err error
 				"run quorate etcd defrag, then disarm")
 		}
 	}
-	slices.Sort(notes)
 	return notes, nil
 }
 

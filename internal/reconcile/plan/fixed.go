@@ -1,10 +1,12 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // stillUsed refuses to remove an endpoint that a fixed client uses, or the hosts that it cannot do without. A host that is not known to
@@ -36,15 +38,18 @@ func stillUsed(have, want model.Cluster) (refused []Refused) {
 
 // FixedClientAdvice says, for each fixed client that a stage interrupts, how to avoid that outage.
 func (p Plan) FixedClientAdvice() (advice []string) {
+	var clients []model.FixedClient
 	before := p.Have
 	for _, st := range p.Stages {
-		for _, client := range interrupted(before, st) {
-			advice = append(advice, fmt.Sprintf("to avoid the outage for %s, %s", client.Name, client.Fix))
-		}
+		clients = append(clients, interrupted(before, st)...)
 		before = st.After
 	}
-	slices.Sort(advice)
-	return slices.Compact(advice)
+	slices.SortStableFunc(clients, func(a, b model.FixedClient) int { return cmp.Compare(a.Name, b.Name) })
+
+	for _, client := range clients {
+		advice = lists.Add(advice, fmt.Sprintf("to avoid the outage for %s, %s", client.Name, client.Fix))
+	}
+	return advice
 }
 
 // interrupted returns the fixed clients that lose their server during a stage, although the API keeps serving.

@@ -3,7 +3,6 @@ package units
 import (
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 	"time"
 
@@ -108,6 +107,5 @@ func (h Host) balancer(path, text string) Balancer {
 			b.Notes = append(b.Notes, fmt.Sprintf("line %d: %s", finding.Line, finding.Problem))
 		}
 	}
-	slices.Sort(b.Notes)
 	return b
 }
