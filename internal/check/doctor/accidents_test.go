@@ -30,8 +30,8 @@ func wantFinding(t *testing.T, check func(say), want string) {
 }
 
 func withoutDNS(s *Seen) {
-	s.network = []podnetwork.Result{{Node: "w1", Problems: finding.List{{Problem: "no DNS"}},
-		Losses: []podnetwork.Loss{{Problem: "no DNS", DNS: true, TimedOut: true}}}}
+	s.network = []podnetwork.Result{{Node: "w1", Problems: finding.List{{Problem: "no DNS",
+		Details: []podnetwork.Loss{{DNS: true, TimedOut: true}}}}}}
 }
 
 func TestDeletedObjects(t *testing.T) {
@@ -101,13 +101,21 @@ func TestForwardPolicy(t *testing.T) {
 		wantFinding(t, s.forwardPolicies, "")
 		withoutDNS(s)
 		wantFinding(t, s.forwardPolicies, want)
-		s.network[0].Losses[0].TimedOut = false
+		podnetwork.Losses(s.network[0].Problems[0])[0].TimedOut = false
 		wantFinding(t, s.forwardPolicies, "")
 	}
-	unreached := finding.Finding{Host: "w1", Check: podnetwork.Check, Problem: "its pods cannot be reached from cp1"}
-	s := &Seen{network: []podnetwork.Result{{Node: "w1", Losses: []podnetwork.Loss{{Problem: unreached.Problem, Inbound: true}}}}}
-	if !s.explains(finding.Finding{Host: "w1", Check: "forward"}, unreached, nil) {
-		t.Error("the policy's symptom is a cause of its own")
+}
+
+func TestForwardPolicyExplainsOnlyFailedRequests(t *testing.T) {
+	unreached := finding.Finding{Problem: "the same words", Details: []podnetwork.Loss{{Inbound: true}}}
+	unrelated := finding.Finding{Problem: "the same words"}
+	s := &Seen{network: []podnetwork.Result{{Node: "w1", Problems: finding.List{unreached, unrelated}}}}
+	r := Report{Causes: Causes{{Host: "w1", Check: "forward"}}}
+
+	s.podNetwork(func(f finding.Finding) { r.add(f, nil) })
+
+	if len(r.Causes) != 2 || len(r.Causes[0].Symptoms) != 1 {
+		t.Errorf("want one symptom and one more cause, got %v", r.Causes)
 	}
 }
 

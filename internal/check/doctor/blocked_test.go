@@ -27,9 +27,9 @@ func TestWordingDecidesNothing(t *testing.T) {
 			downgrade := plan.OperatorError{Err: model.Problem{What: word("a downgrade"), Fix: word("undo it")}}
 
 			var r Report
-			r.add(s, finding.Finding{Host: "w1", Check: model.SwapCheck, Level: finding.Error,
+			r.add(finding.Finding{Host: "w1", Check: model.SwapCheck, Level: finding.Error,
 				Problem: word("swap"), Fix: word("swapoff")}, nil)
-			r.add(s, finding.Finding{Host: "w1", Check: "timer", Level: finding.Warning, Problem: word("stopped"), ByApply: true}, nil)
+			r.add(finding.Finding{Host: "w1", Check: "timer", Level: finding.Warning, Problem: word("stopped"), ByApply: true}, nil)
 			r.addObstacles(s.Observation)
 			r.AddPlan(plan.Plan{Have: s.Have, Blocked: []plan.Refused{
 				{Step: plan.About{Host: "cp1", Kind: "binaries"}, Err: downgrade},

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -57,10 +58,10 @@ func (s *Seen) plugins(found record) {
 	}
 }
 
-func (s *Seen) podNetwork(found say) {
+func (s *Seen) podNetwork(found record) {
 	for _, r := range s.network {
 		for _, f := range r.Problems {
-			found(r.Node, f.Fix, "%s", f.Problem)
+			found(finding.Finding{Host: string(r.Node), Problem: f.Problem, Fix: f.Fix, Details: f.Details})
 		}
 	}
 }

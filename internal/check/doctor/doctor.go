@@ -139,7 +139,7 @@ var checks = []struct {
 	{"timer", risks("timer"), "node-files clock disk"},
 	{"backup", risks("backup"), "node-files disk timer"},
 	{"history", risks("history"), "node-files disk"},
-	{podnetwork.Check, manual((*Seen).podNetwork), "node-files clock disk certificates runtime settings service address dns-loop " +
+	{podnetwork.Check, (*Seen).podNetwork, "node-files clock disk certificates runtime settings service address dns-loop " +
 		"pod-network pod/proxy pod/plugin"},
 	{"pod", manual(failingPods(isOrdinary)), podCauses + " pod/proxy pod/plugin network-plugin"},
 	{"kube-proxy", manual((*Seen).kubeProxies), "node-files clock disk certificates runtime settings service pod pod/proxy"},
@@ -164,7 +164,7 @@ func (s *Seen) Judge(down, unknown []string) Report {
 		c.find(s, func(f finding.Finding) {
 			f.Check = c.name
 			f.Level = cmp.Or(f.Level, finding.Error)
-			r.add(s, f, strings.Fields(c.after))
+			r.add(f, strings.Fields(c.after))
 		})
 	}
 	for i, c := range r.Causes {
@@ -174,9 +174,9 @@ func (s *Seen) Judge(down, unknown []string) Report {
 	return r
 }
 
-func (r *Report) add(s *Seen, c finding.Finding, after []string) {
+func (r *Report) add(c finding.Finding, after []string) {
 	r.reported = append(r.reported, origin{c.Check, model.HostID(c.Host)})
-	if i := slices.IndexFunc(r.Causes, func(d finding.Finding) bool { return s.explains(d, c, after) }); i >= 0 {
+	if i := slices.IndexFunc(r.Causes, func(d finding.Finding) bool { return explains(d, c, after) }); i >= 0 {
 		r.Causes[i].Symptoms = append(r.Causes[i].Symptoms, c.Problem)
 		return
 	}

@@ -9,9 +9,9 @@ import (
 )
 
 // explains reports whether c is a likely symptom of an earlier finding. after lists the checks that explain c on its own host.
-func (s *Seen) explains(cause, c finding.Finding, after []string) bool {
+func explains(cause, c finding.Finding, after []string) bool {
 	reports := func(is func(podnetwork.Loss) bool) bool {
-		return s.lost(model.HostID(c.Host), func(l podnetwork.Loss) bool { return l.Problem == c.Problem && is(l) })
+		return slices.ContainsFunc(podnetwork.Losses(c), is)
 	}
 	switch cause.Check {
 	case "addon/proxy", "addon/dns":
@@ -27,5 +27,6 @@ func (s *Seen) explains(cause, c finding.Finding, after []string) bool {
 
 // lost reports whether a node has a failed request of some kind.
 func (s *Seen) lost(id model.HostID, is func(podnetwork.Loss) bool) bool {
-	return slices.ContainsFunc(s.network, func(r podnetwork.Result) bool { return r.Node == id && slices.ContainsFunc(r.Losses, is) })
+	reports := func(f finding.Finding) bool { return slices.ContainsFunc(podnetwork.Losses(f), is) }
+	return slices.ContainsFunc(s.network, func(r podnetwork.Result) bool { return r.Node == id && slices.ContainsFunc(r.Problems, reports) })
 }

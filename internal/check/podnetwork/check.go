@@ -51,14 +51,28 @@ type Loss struct {
 // lost records the requests that the last problem reports.
 func (r *Result) lost(requests ...request) {
 	for _, q := range requests {
-		l := Loss{Problem: r.Problems[len(r.Problems)-1].Problem, DNS: q.kind == toDNS && q.endpoint == nil, TimedOut: q.failure == "timed out"}
+		l := Loss{DNS: q.kind == toDNS && q.endpoint == nil, TimedOut: q.failure == timedOut}
 		if q.peer != nil {
 			l.To = q.peer.id
 		} else if q.endpoint != nil {
 			l.To = q.endpoint.node
 		}
-		r.Losses = append(r.Losses, l)
+		r.addLoss(l)
 	}
+}
+
+// addLoss attaches a failed request to the last problem.
+func (r *Result) addLoss(l Loss) {
+	last := &r.Problems[len(r.Problems)-1]
+	l.Problem = last.Problem
+	last.Details = append(Losses(*last), l)
+	r.Losses = append(r.Losses, l)
+}
+
+// Losses returns the failed requests that a finding reports, if any.
+func Losses(f finding.Finding) []Loss {
+	losses, _ := f.Details.([]Loss)
+	return losses
 }
 
 // Failed reports whether the node has an error.

@@ -257,7 +257,7 @@ func (j judge) unreached(n *node, r *Result) {
 	}
 	if len(from) > 0 {
 		r.add(level, fixes[toPeer], "its pods cannot be reached from %s", model.Join(from, ", "))
-		r.Losses = append(r.Losses, Loss{Problem: r.Problems[len(r.Problems)-1].Problem, Inbound: true})
+		r.addLoss(Loss{Inbound: true})
 	}
 }
 

@@ -201,5 +201,8 @@ func TestLosses(t *testing.T) {
 		if want.Problem = r.Problems[0].Problem; len(r.Losses) != 1 || r.Losses[0] != want {
 			t.Errorf("%s: %+v", fails, r.Losses)
 		}
+		if got := Losses(r.Problems[0]); len(got) != 1 || got[0] != want {
+			t.Errorf("%s: the finding has %+v", fails, got)
+		}
 	}
 }

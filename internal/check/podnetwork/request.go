@@ -38,6 +38,9 @@ const (
 	toUpstream  = "upstream"  // a query that cluster DNS has to forward
 )
 
+// timedOut is the result with which request.bash reports that nothing responded.
+const timedOut = "timed out"
+
 const (
 	apiName     = "kubernetes"
 	dnsPort     = 53

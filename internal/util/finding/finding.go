@@ -37,6 +37,7 @@ type Finding struct {
 	Symptoms []string `json:"-"` // other problems that it may explain
 	ByApply  bool     `json:"-"` // the fix begins with an apply, so whatever blocks a plan must be resolved first
 	Timing   Timing   `json:"-"`
+	Details  any      `json:"-"` // the values behind Problem, whose type only the check's own package knows
 
 	hosts []string // the hosts that List.Add has named in Host
 }
