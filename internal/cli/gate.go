@@ -21,7 +21,8 @@ func gateFlags(cmd *cobra.Command, op *apply.Operation, what string) {
 	f, g := cmd.Flags(), &op.Gate
 	f.StringVar(&g.Command, "check", "", "a shell command that must succeed on this machine after each "+what+
 		"; it gets QUORATE_HOST, QUORATE_NODE and KUBECONFIG")
-	f.DurationVar(&g.Timeout, "check-timeout", gate.Timeout, "how long --check is retried for each host")
+	g.Timeout = gate.Timeout
+	f.Var((*positiveDuration)(&g.Timeout), "check-timeout", "how long --check is retried for each host")
 	f.BoolVar(&g.PauseAfterFirst, "pause-after-first", false, "ask before continuing after the first "+what+"; without a terminal, stop there")
 	markRepeated(cmd, "check", "check-timeout", "pause-after-first")
 }
@@ -35,6 +36,8 @@ func lossFlags(cmd *cobra.Command, op *apply.Operation) {
 	markRepeated(cmd, "ready-timeout", "accept-loss")
 }
 
+var errNotPositive = errors.New("must be positive")
+
 // positiveDuration is the value of a flag.
 type positiveDuration time.Duration
 
@@ -44,7 +47,7 @@ func (d *positiveDuration) Set(text string) error {
 		return err
 	}
 	if value <= 0 {
-		return errors.New("must be positive")
+		return errNotPositive
 	}
 
 	*d = positiveDuration(value)
@@ -62,10 +65,7 @@ func markRepeated(cmd *cobra.Command, flags ...string) {
 
 // prepareGate validates the flags, and lets the gate ask its question if there is a terminal.
 func (s *session) prepareGate(cmd *cobra.Command, g *gate.Gate) error {
-	switch {
-	case g.Timeout <= 0:
-		return usageError{fmt.Errorf("--check-timeout %s: must be positive", g.Timeout)}
-	case cmd.Flags().Changed("check") && strings.TrimSpace(g.Command) == "":
+	if cmd.Flags().Changed("check") && strings.TrimSpace(g.Command) == "" {
 		return usageError{fmt.Errorf("--check %q: the command is empty", g.Command)}
 	}
 	if in, ok := cmd.InOrStdin().(*os.File); ok && term.IsTerminal(int(in.Fd())) {

@@ -31,6 +31,10 @@ func plainFlagError(err error) error {
 	if !is {
 		return err
 	}
+	if errors.Is(err, errNotPositive) {
+		return fmt.Errorf("--%s %s: %w", bad.GetFlag().Name, bad.GetValue(), errNotPositive)
+	}
+
 	want := map[string]string{"int": "a whole number", "duration": "a duration such as 30s, 10m or 2h", "bool": "true or false"}
 	if w, known := want[bad.GetFlag().Value.Type()]; known {
 		return fmt.Errorf("--%s %q is not %s", bad.GetFlag().Name, bad.GetValue(), w)
