@@ -50,7 +50,7 @@ func (c *KeyCheck) Visit(kv *mvccpb.KeyValue) error {
 			c.otherCA = true
 			return MismatchError{kv.ModRevision, "it belongs to another cluster than the keys: its CA certificate differs"}
 		}
-	case c.Encryption == nil || strings.HasSuffix(name, " of kms"):
+	case c.Encryption == nil || etcd.EncryptedByKMS(kv.Value):
 		c.Untried = key
 	case c.tried[name] && !firstSecret: // one value for each key is enough
 	case pki.Decrypts(c.Encryption, kv.Key, kv.Value):

@@ -166,6 +166,12 @@ func (d *Database) Live(prefix string, visit func(*mvccpb.KeyValue) error) error
 
 var encrypted = regexp.MustCompile(`^k8s:enc:(\w+):v\d+:([^:]*):`)
 
+// EncryptedByKMS reports whether an API server encrypted a value with a KMS provider.
+func EncryptedByKMS(value []byte) bool {
+	m := encrypted.FindSubmatch(value)
+	return m != nil && string(m[1]) == "kms"
+}
+
 // EncryptedWith names the key and provider with which an API server encrypted a value: "key1 of aescbc". It is "" for a plain value.
 func EncryptedWith(value []byte) string {
 	if m := encrypted.FindSubmatch(value); m != nil {

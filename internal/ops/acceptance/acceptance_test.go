@@ -88,8 +88,9 @@ func TestSources(t *testing.T) {
 	} {
 		index := []artifact.Listed{{Key: artifact.Key{Source: c.source, Component: "etcd", Version: "3.6.5"}, File: file,
 			Record: artifact.Record{Made: time.Unix(c.made, 0)}}}
-		if got := sources([]artifact.File{file, {}}, index, begun, c.mirrored); !slices.Equal(got, []string{c.want + ": etcd 3.6.5"}) {
-			t.Errorf("got %q, want %s", got, c.want)
+		got, origins := sources([]artifact.File{file, {}}, index, begun, c.mirrored)
+		if !slices.Equal(got, []string{c.want + ": etcd 3.6.5"}) || !slices.Equal(origins, []string{c.want}) {
+			t.Errorf("got %q from %q, want %s", got, origins, c.want)
 		}
 	}
 }

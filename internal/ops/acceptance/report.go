@@ -22,6 +22,8 @@ type Report struct {
 	Sources []string        `json:"sources,omitempty"`
 	Stages  []Stage         `json:"stages"`
 	Left    string          `json:"left"` // what remains on the hosts
+
+	origins []string // Sources without their files
 }
 
 // Host describes a tested host.
@@ -49,11 +51,9 @@ func (r Report) Text() string {
 		}
 		fmt.Fprintf(&b, ": %s\n", h.Platform)
 	}
-	var from, outcome []string
+	var outcome []string
 	for _, s := range r.Sources {
 		fmt.Fprintln(&b, "source:", s)
-		source, _, _ := strings.Cut(s, ": ")
-		from = append(from, source)
 	}
 	var results lists.Groups[string, string]
 	for _, s := range r.Stages {
@@ -65,6 +65,6 @@ func (r Report) Text() string {
 	}
 	platforms := lists.Set(lists.Map(r.Hosts, func(h Host) string { return h.Platform }))
 	fmt.Fprintf(&b, "left: %s\n\n| %s | %s | %s to %s, %s | %s | %s |\n", r.Left, r.At.Format(time.DateOnly), strings.Join(platforms, "; "),
-		r.From, r.To, r.Flavour, strings.Join(from, "; "), strings.Join(outcome, "; "))
+		r.From, r.To, r.Flavour, strings.Join(r.origins, "; "), strings.Join(outcome, "; "))
 	return b.String()
 }

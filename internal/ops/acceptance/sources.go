@@ -31,12 +31,13 @@ func (t *Test) fetch(ctx context.Context) (string, error) {
 		return "", err
 	}
 	index, err := store.List()
-	t.report.Sources = sources(used, index, begun, slices.Sorted(maps.Keys(t.grown.Spec.Artifacts.BaseURLs)))
+	t.report.Sources, t.report.origins = sources(used, index, begun, slices.Sorted(maps.Keys(t.grown.Spec.Artifacts.BaseURLs)))
 	return "", err
 }
 
 // sources returns a line for each source of the used files. mirrored are the sites that the file replaces; the mirrors are not named.
-func sources(used []artifact.File, index []artifact.Listed, since time.Time, mirrored []string) (lines []string) {
+// origins names the same sources without their files.
+func sources(used []artifact.File, index []artifact.Listed, since time.Time, mirrored []string) (lines, origins []string) {
 	slices.SortStableFunc(index, func(a, b artifact.Listed) int { return b.Record.Made.Compare(a.Record.Made) })
 	var groups lists.Groups[string, string]
 	for _, f := range used {
@@ -59,6 +60,7 @@ func sources(used []artifact.File, index []artifact.Listed, since time.Time, mir
 	}
 	for from, parts := range groups.All() {
 		lines = append(lines, from+": "+strings.Join(lists.Set(parts), ", "))
+		origins = append(origins, from)
 	}
-	return lines
+	return lines, origins
 }
