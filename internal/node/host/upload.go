@@ -21,6 +21,9 @@ import (
 //go:embed upload.sh
 var uploadScript string
 
+// exitWrongDigest is the exit status with which upload.sh rejects the file that it has received.
+const exitWrongDigest = 65
+
 // Upload streams a large file, with one round trip to see what the host has, and one to send the rest. An interrupted upload leaves
 // <path>.partial, from which the next one resumes if it is a prefix of the file. Concurrent uploads to one path corrupt each other, and
 // fail.
@@ -66,7 +69,7 @@ func (h *sshHost) Upload(ctx context.Context, from Blob, path string) (int64, er
 		quote(path), fresh, quote(from.SHA256), mode, owner, reply[0]), sent, &liveOutput{frames: NewFrames(), stream: true})
 	var exit *ExitError
 	switch {
-	case errors.As(err, &exit) && strings.Contains(exit.Stderr, "wrong digest"):
+	case errors.As(err, &exit) && exit.Code == exitWrongDigest:
 		return sent.n.Load(), fmt.Errorf("%w: check that %s still matches its digest, then run it again", exit, from.Path)
 	case errors.As(err, &exit):
 		return sent.n.Load(), fmt.Errorf("%w%s", exit, hint(exit.Stderr))

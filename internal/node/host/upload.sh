@@ -58,7 +58,7 @@ receive() {
 	if [ "${sum%% *}" != "$3" ]; then
 		rm -f -- "$1.partial"
 		echo "$1: the received file has the wrong digest" >&2
-		exit 1
+		exit 65 # exitWrongDigest in upload.go
 	fi
 	chown -- "$5" "$1.partial" && chmod -- "$4" "$1.partial" || exit 1
 	case $(sync --version 2>/dev/null) in *uutils*) only=-d ;; *) only= ;; esac # without -d, it waits for every file system

@@ -92,7 +92,7 @@ func tryUpload(t *testing.T, h *sshHost) {
 		bad := b
 		bad.SHA256 = hex.EncodeToString(make([]byte, 32))
 		_, err := h.Upload(t.Context(), bad, to+"2")
-		mentions(t, err, "cp1: upload", "wrong digest")
+		mentions(t, err, "cp1: upload", "wrong digest", "still matches its digest")
 		if left, _ := filepath.Glob(to + "2*"); len(left) > 0 {
 			t.Errorf("left over: %q", left)
 		}

@@ -4,13 +4,13 @@ last_lines() {
 		grep -vxE 'Usage:|Flags:|[[:alpha:] -]+ flags:' | tail -n 12 | cut -c1-500 || true
 }
 
-# diagnose_unit NAME: prints a unit's state, drop-ins and journal, and the recent denials if SELinux is enforcing.
+# diagnose_unit NAME NOTE: prints a unit's state, drop-ins and journal, and NOTE with the recent denials if SELinux is enforcing.
 diagnose_unit() {
 	systemctl is-active "$1" || true
 	systemctl show -p DropInPaths "$1" | grep '=.' || true
 	journalctl -q -u "$1" -n 1000 --no-pager -o cat 2>/dev/null | last_lines
 	if [ "$(getenforce 2>/dev/null)" = Enforcing ]; then
-		echo 'SELinux is enforcing on this host; to see denials: ausearch -m AVC -ts recent (a node-local load balancer needs: setsebool -P httpd_can_network_connect 1)'
+		echo "$2"
 		ausearch -m AVC -ts recent 2>/dev/null | grep -o 'avc: .*' | tail -n 3 | cut -c1-300 || true
 	fi
 }

@@ -104,9 +104,13 @@ func Diagnose(ctx context.Context, h host.Host, s Service) (string, error) {
 	return sh(ctx, h, "read the log of "+s.Name, s.kind().Diagnose(s.Name))
 }
 
+// selinuxNote separates the log in a diagnosis from SELinux's denials.
+const selinuxNote = "SELinux is enforcing on this host; to see denials: ausearch -m AVC -ts recent " +
+	"(a node-local load balancer needs: setsebool -P httpd_can_network_connect 1)"
+
 // LastLogLine returns the last line of a diagnosis that the service itself wrote, or else the very last line.
 func LastLogLine(diagnosis string) string {
-	log, _, _ := strings.Cut(diagnosis, "SELinux is enforcing")
+	log, _, _ := strings.Cut(diagnosis, selinuxNote)
 	lines := strings.Split(strings.TrimSpace(log), "\n")
 	for _, line := range slices.Backward(lines) {
 		if !bySystemd.MatchString(line) {

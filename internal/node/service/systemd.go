@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -69,5 +70,5 @@ func (Systemd) SetOverridesAside(name string) string {
 
 // Diagnose prints the unit's state, drop-ins and journal. It adds SELinux denials, which a service's own log does not explain.
 func (Systemd) Diagnose(name string) string {
-	return diagnoseText + "diagnose_unit " + name
+	return diagnoseText + "diagnose_unit " + name + " " + host.Quote(selinuxNote)
 }
