@@ -39,8 +39,13 @@ func testNoFalseAlarms(t *testing.T, c *cluster) {
 	}
 	kubectl("create", "job", "report", "--image="+testImage, "--", "/quorate-test", "sleep")
 	c.awaitKubectl(t, "the pods run", "cp1", "-n", "busy", "wait", "pods", "-l", "app!=crashing", "--for=condition=Ready")
-	c.awaitKubectl(t, "the others crash-loop", "cp1", "-n", "busy", "wait", "pods", "-l", "app=crashing",
-		"--for=jsonpath={.status.containerStatuses[0].restartCount}=3")
+	eventually(t, "the others crash-loop", func() error {
+		looping := c.kubectl(t, "cp1", "-n", "busy", "get", "pods", "-o", "jsonpath={..containerStatuses[?(@.restartCount>2)].name}")
+		if looping != "app app" {
+			return fmt.Errorf("restarted three times: %q", looping)
+		}
+		return nil
+	})
 
 	args := []string{"cp2", "--reboot", "never", "--accept-outage", "--ready-timeout=2m",
 		"--command", "until rm /run/e2e-go 2>/dev/null; do sleep 0.2; done"}
@@ -60,28 +65,43 @@ func testNoFalseAlarms(t *testing.T, c *cluster) {
 	kubectl("delete", "namespace", "busy")
 }
 
-// testControllersRollBack applies a setting that harms only a leader. quorate is killed after the first host, and resumes as on another
-// machine.
+// testControllersRollBack disables a controller of an adopted cluster.
 func testControllersRollBack(t *testing.T, c *cluster) {
-	harm := harmfulSetting{component: "kube-controller-manager", key: "controllers", value: "-deployment-controller"}
-	before := file(t, c.File)
-	harm.set(t, c, spec.Values{harm.value + ",*,bootstrapsigner,tokencleaner"})
+	const usual = "*,bootstrapsigner,tokencleaner"
+	flag := harmfulSetting{component: "kube-controller-manager", key: "controllers"}
+	flag.set(t, c, spec.Values{"-deployment-controller," + usual})
 
-	c.begin(t, briefChecks).killedAfter(t, "run-kube-controller-manager")
-	t.Setenv("XDG_STATE_HOME", t.TempDir())
-	r := c.apply(t, briefChecks).want(t, 1).says(t, "no controller has created the pod", "is restarting with its previous settings")
-	t.Log(r.err)
-
+	c.rollsBack(t, flag.component, "no controller has created the pod")
 	for _, h := range c.controlPlanes() {
-		c.awaitScript(t, "the controller manager runs as before on "+h, h, runsWithout, harm.component, harm.value)
+		c.awaitScript(t, "the controller manager runs as before on "+h, h, runsWithout, flag.component, "-deployment-controller")
 	}
-	c.kubectl(t, "cp1", "create", "deployment", "later", "--replicas=0", "--image="+testImage)
-	c.awaitKubectl(t, "the controllers act", "cp1", "wait", "deployment/later", "--for=condition=Available")
-	c.kubectl(t, "cp1", "delete", "deployment/later")
+
+	flag.set(t, c, spec.Values{usual})
+	c.converge(t)
+}
+
+// testSchedulerRollsBack renames the only scheduler of a created cluster, in its configuration file.
+func testSchedulerRollsBack(t *testing.T, c *cluster) {
+	before := file(t, c.File)
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.KubeSchedulerConfiguration = map[string]any{"profiles": []any{map[string]any{"schedulerName": "batch"}}}
+	})
+
+	c.rollsBack(t, "kube-scheduler", "no scheduler has acted")
 
 	testenv.WriteFile(t, c.File, before, 0o644)
-	if c.isKubeadm(t) { // deleting the flag would leave it in kubeadm's configuration
-		harm.set(t, c, spec.Values{"*,bootstrapsigner,tokencleaner"})
-	}
 	c.converge(t)
+	c.on(t, "cp1", `! ls /etc/quorate | grep -e rollback -e baseline`)
+}
+
+// rollsBack applies a setting that harms only a leader. quorate is killed after the first host, and resumes as on another machine.
+// Without any further command, a new Deployment must then get a scheduled pod.
+func (c *cluster) rollsBack(t *testing.T, component, evidence string) {
+	c.begin(t, briefChecks).killedAfter(t, "run-"+component)
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	t.Log(c.apply(t, briefChecks).want(t, 1).says(t, evidence, "is restarting with its previous settings").err)
+
+	c.kubectl(t, "cp1", "create", "deployment", "later", "--image="+testImage)
+	c.awaitKubectl(t, "its pod is scheduled", "cp1", "wait", "pods", "-l", "app=later", "--for=condition=PodScheduled")
+	c.kubectl(t, "cp1", "delete", "deployment/later", "--cascade=foreground")
 }

@@ -5,9 +5,10 @@ package e2e
 import (
 	"crypto/rand"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
+	"strings"
 	"testing"
 	"time"
 
@@ -85,14 +86,25 @@ func testComparisonWithManyPods(t *testing.T, c *cluster) {
 	full := timeComparison(t, e)
 
 	r := c.beginTo(t, "roll", "w1", "--command", "true", "--reboot", "never", "--accept-outage")
+	memory := peakMemoryMiB(r.cmd.Process.Pid)
 	if code := r.end(); code != 0 {
 		t.Fatalf("roll: exit %d\n%s", code, said(r))
 	}
-	memory := r.cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss >> 10
 
 	t.Logf("a stage: %.2f s with 5,000 pods, and %.2f s without; a roll: %d MiB", full.Seconds(), empty.Seconds(), memory)
 	if full > 2*time.Second || memory >= 300 {
 		t.Error("the targets are 2 s and 300 MiB")
+	}
+}
+
+// peakMemoryMiB waits for a process to exit. Its resource usage would include the peak of the process that started it.
+func peakMemoryMiB(pid int) int {
+	for kib := 0; ; time.Sleep(100 * time.Millisecond) {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		_, value, _ := strings.Cut(string(status), "VmHWM:")
+		if _, err := fmt.Sscan(value, &kib); err != nil {
+			return kib >> 10
+		}
 	}
 }
 

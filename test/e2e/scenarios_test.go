@@ -117,8 +117,8 @@ var scenarios = []scenario{
 	{"units-expired", inRelease, 60, hosts(1, 1), nil, testExpiredUnits, handWritten},
 
 	// What worked before a change works after it: operators' mistakes, and PostgreSQL under writes.
-	{"controllers-roll-back", inRelease, 200, createdPair, createdPair, testControllersRollBack, nil},
-	{"adopt-controllers-roll-back", inRelease, 300, kubeadmUpgraded, kubeadmUpgraded, testControllersRollBack, nil},
+	{"scheduler-rollback", inRelease, 200, createdPair, createdPair, testSchedulerRollsBack, nil},
+	{"controllers-rollback", inRelease, 300, kubeadmUpgraded, kubeadmUpgraded, testControllersRollBack, nil},
 	{"no-false-alarms", inRelease, 120, kubeadmUpgraded, kubeadmUpgraded, testNoFalseAlarms, rolling},
 	{"harmful-changes", inRelease, 1200, kubeadmUpgraded, nil, testHarmfulChanges, rolling},
 	{"patroni-roll", inRelease, 600, patroniOutdated, patroniOutdated, testPatroniRoll, patroni},

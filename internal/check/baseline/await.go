@@ -41,18 +41,13 @@ type LostError struct {
 	Hosts    []model.HostID
 	Timeout  time.Duration
 	Problems []Problem
-	Rollback []string // what became of the settings that may be the cause
 }
 
 func (e LostError) Error() string {
 	names := lists.Set(lists.Map(e.Problems, func(p Problem) string { return p.Name }))
-	advice := "To continue without it, add --accept-loss " + host.Quote(strings.Join(names, ","))
-	if len(e.Rollback) > 0 {
-		advice = strings.Join(e.Rollback, "\n") + "\nThe cluster file still has the new settings, so correct them before you apply it again"
-	}
-
-	return fmt.Sprintf("this worked before the change to %s, and was not seen to work again within %s:\n  %s\n%s",
-		plan.Hosts(e.Hosts), seconds.Seconds(e.Timeout), strings.Join(lists.Map(e.Problems, Problem.String), "\n  "), advice)
+	return fmt.Sprintf("this worked before the change to %s, and was not seen to work again within %s:\n  %s\n"+
+		"To continue without it, add --accept-loss %s", plan.Hosts(e.Hosts), seconds.Seconds(e.Timeout),
+		strings.Join(lists.Map(e.Problems, Problem.String), "\n  "), host.Quote(strings.Join(names, ",")))
 }
 
 // Await repeats Compare until it has a result.
@@ -95,9 +90,7 @@ func (c *Checker) Compare(ctx context.Context, ob *observe.Observation, b *Basel
 			}
 			return nil
 		case last:
-			err := LostError{Hosts: b.Hosts, Timeout: c.Timeout, Problems: explained(ctx, now.api, lost)}
-			err.Rollback = c.rollBack(ctx, ob, lost)
-			return err
+			return LostError{Hosts: b.Hosts, Timeout: c.Timeout, Problems: explained(ctx, now.api, lost)}
 		case time.Since(begun) > observeEvery:
 			c.report(b, lost)
 			return remote.ErrNotYet

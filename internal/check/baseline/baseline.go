@@ -33,7 +33,6 @@ type Baseline struct {
 
 	Working   map[string][]string `json:"working"` // names, by the probe that reported them
 	Workloads workloads           `json:"workloads"`
-	Settings  []settings          `json:"settings,omitempty"`
 
 	token              kubeapi.AccountToken
 	deadline, reported time.Time
@@ -59,7 +58,6 @@ type Checker struct {
 	said         []string              // names
 	controllers  results               // their latest result
 	candidates   map[string]*candidate // by the key of their probe
-	settings     []settings
 	kubeletTried bool
 }
 

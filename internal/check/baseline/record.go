@@ -26,20 +26,28 @@ func StoredOn(ob *observe.Observation) []model.HostID {
 // a full disk can still be repaired.
 func (c *Checker) Store(ctx context.Context, ob *observe.Observation, b *Baseline, ids []model.HostID) {
 	c.onEach(ctx, ob, ids, "store what works now, so only this run can compare with it", func(ctx context.Context, h host.Host) error {
-		text, err := json.Marshal(b)
-		if err != nil {
-			return err
-		}
-		_, err = h.WriteFiles(ctx, []host.File{{Path: c.Path, Content: text, Mode: 0o600, NoBackup: true}})
-		return err
+		return writeRecord(ctx, h, c.Path, b)
 	})
+}
+
+func writeRecord(ctx context.Context, h host.Host, path string, record any) error {
+	text, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	_, err = h.WriteFiles(ctx, []host.File{{Path: path, Content: text, Mode: 0o600, NoBackup: true}})
+	return err
+}
+
+func removeFiles(ctx context.Context, h host.Host, paths ...string) error {
+	_, err := host.Output(ctx, h, host.Script{What: "remove the record", Text: `rm -f "$@"`, Args: paths})
+	return err
 }
 
 // Remove undoes Store.
 func (c *Checker) Remove(ctx context.Context, ob *observe.Observation, ids []model.HostID) {
 	c.onEach(ctx, ob, ids, "remove "+c.Path+", so the next run repeats the comparison", func(ctx context.Context, h host.Host) error {
-		_, err := host.Output(ctx, h, host.Script{What: "remove the baseline", Text: `rm -f "$1"`, Args: []string{c.Path}})
-		return err
+		return removeFiles(ctx, h, c.Path)
 	})
 }
 
@@ -62,7 +70,6 @@ func (c *Checker) Load(ctx context.Context, ob *observe.Observation, id model.Ho
 		return nil, nil
 	}
 	c.changed = lists.Add(c.changed, b.Changed...)
-	c.remember(b.Settings...)
 	return &b, nil
 }
 

@@ -2,6 +2,7 @@ package baseline
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,47 +17,60 @@ import (
 )
 
 // settings are the files of a controller manager or scheduler from before a change. A leader with a wrong setting stops the work of the
-// whole cluster, and has no data of its own, so these are rolled back.
+// whole cluster, and has no data of its own, so these are rolled back. A host stores them until the change is complete, because the harm
+// may show only in a later stage, once its process leads.
 type settings struct {
-	Host      model.HostID      `json:"host"`
-	Component string            `json:"component"`
-	Files     map[string]string `json:"files"`   // by path
-	Applied   string            `json:"applied"` // the digest of the files that replace them
+	Version string            `json:"version"`
+	Files   map[string][]byte `json:"files"`   // by path
+	Applied string            `json:"applied"` // the digest of the files that replace them
 }
 
-// SaveSettings adds the settings that this run replaces to a baseline. Those of earlier stages are included, because a wrong one may
-// show only once its process leads.
-func (c *Checker) SaveSettings(ctx context.Context, ob *observe.Observation, b *Baseline) {
-	isOther := func(id model.HostID) bool { return !ob.Have.Hosts[id].Roles.Has(model.ControlPlane) }
-	for _, id := range b.Hosts {
-		for _, component := range elected {
-			if !changesOnlySettings(ob, id, component) {
-				continue
-			}
+// SaveSettings stores the settings that are about to be replaced on some hosts.
+func (c *Checker) SaveSettings(ctx context.Context, ob *observe.Observation, ids []model.HostID) {
+	for _, component := range elected {
+		changing := lists.Where(ids, func(id model.HostID) bool { return changesOnlySettings(ob, id, component) })
+		c.onEach(ctx, ob, changing, "save the settings of "+component.String()+" for a rollback", func(ctx context.Context, h host.Host) error {
+			return saveSettings(ctx, c.Engine.EnvOn(ob, model.HostID(h.Name())), component)
+		})
+	}
+}
 
-			saved, err := readSettings(ctx, c.host(ob, id), ob, component)
-			if err != nil {
-				c.Engine.Say("warning: %s: could not read the settings of %s, so they cannot be rolled back: %s", id, component,
-					host.Reason(err, string(id)))
-				continue
-			}
-			c.remember(saved)
+// DiscardSettings removes the saved settings after a run that has changed hosts and lost nothing.
+func (c *Checker) DiscardSettings(ctx context.Context, ob *observe.Observation) {
+	if len(c.changed) == 0 {
+		return
+	}
+	c.onEach(ctx, ob, controlPlanes(ob), "remove the settings that were saved for a rollback", func(ctx context.Context, h host.Host) error {
+		return removeFiles(ctx, h, lists.Map(elected, ob.Goal.Layout.Own.SavedSettings)...)
+	})
+}
+
+// RollBack restores the saved settings of the components that are among the losses, and returns a line for each.
+func (c *Checker) RollBack(ctx context.Context, ob *observe.Observation, lost []Problem) (report []string) {
+	for _, component := range elected {
+		isLost := func(p Problem) bool { return p.Name == component.String() || p.Name == electionName(component) }
+		if !slices.ContainsFunc(lost, isLost) {
+			continue
+		}
+
+		for _, id := range controlPlanes(ob) {
+			c.onEach(ctx, ob, []model.HostID{id}, "roll back "+component.String(), func(ctx context.Context, _ host.Host) error {
+				restored, err := restoreSettings(ctx, c.Engine.EnvOn(ob, id), component)
+				if restored {
+					report = append(report, fmt.Sprintf("%s on %s is restarting with its previous settings", component, id))
+				}
+				return err
+			})
 		}
 	}
-
-	if !slices.ContainsFunc(b.Hosts, isOther) { // they may contain credentials
-		b.Settings = slices.Clone(c.settings)
-	}
+	return report
 }
 
-func (c *Checker) remember(all ...settings) {
-	for _, s := range all {
-		c.settings = slices.DeleteFunc(c.settings, func(old settings) bool { return old.Host == s.Host && old.Component == s.Component })
-		c.settings = append(c.settings, s)
-	}
+func controlPlanes(ob *observe.Observation) []model.HostID {
+	return lists.Where(ob.LoggedIn(), func(id model.HostID) bool { return ob.Goal.Want.Hosts[id].Roles.Has(model.ControlPlane) })
 }
 
-// changesOnlySettings leaves out upgrades, rotations and address changes, after which the old files may no longer work.
+// changesOnlySettings leaves out upgrades and unfinished operations, after which the old files may no longer work.
 func changesOnlySettings(ob *observe.Observation, id model.HostID, component model.Component) bool {
 	have, want := ob.Have.At(id), ob.Goal.Want.At(id)
 	if !have.Runs(component) || !want.Runs(component) || ob.Goal.Host(id).Services[component].IsAdopted() {
@@ -73,69 +87,76 @@ func filesOf(s *service.Service) []host.File {
 	return append(files, host.File{Path: s.Path(), Mode: 0o600})
 }
 
-func readSettings(ctx context.Context, h host.Host, ob *observe.Observation, component model.Component) (settings, error) {
-	ctx, cancel := context.WithTimeout(ctx, recordTime)
-	defer cancel()
+// loadSettings returns no files unless the host has a valid record for the desired version.
+func loadSettings(ctx context.Context, e remote.Env, component model.Component) (settings, error) {
+	none := settings{Version: e.Goal.Want.Hosts[e.ID()].Components[component].Version}
+	text, err := e.Host.ReadFile(ctx, e.Goal.Layout.Own.SavedSettings(component))
+	if errors.Is(err, fs.ErrNotExist) {
+		return none, nil
+	}
 
-	id := model.HostID(h.Name())
-	saved := settings{Host: id, Component: component.String(), Files: map[string]string{},
-		Applied: ob.Goal.Want.Hosts[id].Components[component].Disk.Or("")}
-	for _, file := range filesOf(ob.Goal.Host(id).Services[component]) {
+	var saved settings
+	if err != nil || json.Unmarshal(text, &saved) != nil || saved.Version != none.Version {
+		return none, err
+	}
+	return saved, nil
+}
+
+// saveSettings keeps the files that an interrupted run has saved, because the current ones were never seen to work.
+func saveSettings(ctx context.Context, e remote.Env, component model.Component) error {
+	saved, err := loadSettings(ctx, e, component)
+	if err == nil && saved.Files == nil {
+		saved.Files, err = readExisting(ctx, e.Host, filesOf(e.Goal.Host(e.ID()).Services[component]))
+	}
+	if err != nil {
+		return err
+	}
+
+	saved.Applied = e.Goal.Want.Hosts[e.ID()].Components[component].Disk.Or("")
+	return writeRecord(ctx, e.Host, e.Goal.Layout.Own.SavedSettings(component), saved)
+}
+
+func readExisting(ctx context.Context, h host.Host, files []host.File) (map[string][]byte, error) {
+	found := map[string][]byte{}
+	for _, file := range files {
 		content, err := h.ReadFile(ctx, file.Path)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err != nil {
-			return settings{}, err
+			return nil, err
 		}
-		saved.Files[file.Path] = string(content)
+		found[file.Path] = content
 	}
-	return saved, nil
+	return found, nil
 }
 
-// rollBack restores the settings of the components that are among the losses, and reports what it did.
-func (c *Checker) rollBack(ctx context.Context, ob *observe.Observation, lost []Problem) (report []string) {
-	for _, component := range elected {
-		isLost := func(p Problem) bool { return p.Name == component.String() || p.Name == electionName(component) }
-		if !slices.ContainsFunc(lost, isLost) {
-			continue
-		}
-
-		for _, saved := range c.settings {
-			if saved.Component != component.String() || !saved.replaced(ob, component) {
-				continue
-			}
-			if err := saved.restore(ctx, c.Engine.EnvOn(ob, saved.Host), component); err != nil {
-				report = append(report, fmt.Sprintf("could not roll back %s on %s: %s", component, saved.Host, host.Reason(err, string(saved.Host))))
-				continue
-			}
-			report = append(report, fmt.Sprintf("%s on %s is restarting with its previous settings", component, saved.Host))
-		}
+// restoreSettings does nothing unless the host has the files that the change has written.
+func restoreSettings(ctx context.Context, e remote.Env, component model.Component) (restored bool, _ error) {
+	saved, err := loadSettings(ctx, e, component)
+	if saved.Files == nil || !e.Have.Hosts[e.ID()].Components[component].Disk.Is(saved.Applied) {
+		return false, err
 	}
-	return report
-}
 
-// replaced reports whether the host has the files that this change has written, and the cluster file still asks for them.
-func (s settings) replaced(ob *observe.Observation, component model.Component) bool {
-	have, want := ob.Have.Hosts[s.Host].Components[component], ob.Goal.Want.Hosts[s.Host].Components[component]
-	return s.Applied != "" && have.Disk.Is(s.Applied) && want.Disk.Is(s.Applied)
-}
-
-func (s settings) restore(ctx context.Context, e remote.Env, component model.Component) error {
-	ctx, cancel := context.WithTimeout(ctx, recordTime)
-	defer cancel()
-
-	desired := e.Goal.Host(s.Host).Services[component]
+	desired := e.Goal.Host(e.ID()).Services[component]
 	var files []host.File
 	for _, file := range filesOf(desired) {
-		if content, ok := s.Files[file.Path]; ok {
-			file.Content = []byte(content)
+		if content, ok := saved.Files[file.Path]; ok {
+			file.Content = content
 			files = append(files, file)
 		}
 	}
 
 	if err := remote.Write(ctx, e, files); err != nil {
-		return err
+		return false, err
 	}
-	return service.Apply(ctx, e.Host, []service.Job{{Service: *desired, Change: service.Restart}})
+	if err := service.MakeCopies(ctx, e.Host, []*service.Service{desired}); err != nil {
+		return false, err
+	}
+	if err := service.Apply(ctx, e.Host, []service.Job{{Service: *desired, Change: service.Restart}}); err != nil {
+		return false, err
+	}
+
+	_ = removeFiles(ctx, e.Host, e.Goal.Layout.Own.SavedSettings(component)) // a leftover only repeats the current files
+	return true, nil
 }

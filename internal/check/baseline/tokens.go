@@ -15,6 +15,9 @@ import (
 
 const tokensName = "service-account-tokens"
 
+// IgnoreTokens is for a stage that corrects an earlier one. Its token may come from an API server that the earlier one has broken.
+func (b *Baseline) IgnoreTokens() { delete(b.Working, tokensName) }
+
 // tryToken checks that the stage's API server accepts the tokens that pods have. It gets one before the stage, or in a resumed run from a
 // server that the stage has not changed, if there is any.
 func (c *Checker) tryToken(ctx context.Context, ob *observe.Observation, api *kubeapi.Client, b *Baseline) (results, error) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/check/baseline"
@@ -96,9 +97,35 @@ func (c *Change) compared(ctx context.Context, change func() error) error {
 
 	err := change()
 	if err != nil && !errors.As(err, new(engine.DeferredError)) {
+		return m.rollBack(ctx, err)
+	}
+	if err := m.finish(ctx, e.LastObserved()); err != nil {
+		return m.rollBack(ctx, err)
+	}
+
+	if err == nil {
+		m.DiscardSettings(ctx, e.LastObserved())
+	}
+	return err
+}
+
+// rollBack restores the settings that may have caused a loss, and adds that to the error.
+func (m *comparison) rollBack(ctx context.Context, err error) error {
+	lost, ok := errors.AsType[baseline.LostError](err)
+	if !ok || m.change.purpose != Applying {
 		return err
 	}
-	return cmp.Or(m.finish(ctx, e.LastObserved()), err)
+
+	report := m.RollBack(ctx, m.Engine.LastObserved(), lost.Problems)
+	if len(report) == 0 {
+		return err
+	}
+
+	advice := "the next apply repeats this change, unless you correct the cluster file"
+	if m.change.Seen.Have.Origins.Adopted() {
+		advice += "; set a flag to its old value or to [], because deleting it from the file leaves it in kubeadm's configuration"
+	}
+	return fmt.Errorf("%w\n%s\n%s", err, strings.Join(report, "\n"), advice)
 }
 
 // endsWayBack selects the cleanup of a host, and the end of a rotation. The other irreversible steps are repairs.
@@ -111,13 +138,13 @@ func (c *Change) endsWayBack(s plan.Step) bool {
 }
 
 // abandonsPods reports whether a node is removed without a drain, because its kubelet is down. Its containers may run until the cleanup,
-// which must therefore come before the garbage collector has their pods replaced. On a control plane node that still serves, or did
-// so when its removal began, an earlier step stops them.
+// which must therefore come before the garbage collector has their pods replaced. On a control plane node that still runs
+// other components, an earlier step stops them.
 func (c *Change) abandonsPods(id model.HostID) bool {
 	h := c.Seen.Have.At(id)
 	undrained := h.Node.Registered.Is(true) && !h.Node.Drained.Is(true)
 	kubeletDown := h.Up() && !h.Runs(model.Kubelet)
-	stoppedFirst := c.Seen.Have.IsCritical(id) && (nodes.Serves(h) || c.Seen.Facts[id].HasBaseline)
+	stoppedFirst := c.Seen.Have.IsCritical(id) && nodes.Serves(h)
 	return baseline.Leaves(c.Seen, id) && undrained && kubeletDown && !stoppedFirst
 }
 
@@ -158,7 +185,13 @@ func (m *comparison) take(ctx context.Context, ob *observe.Observation, ids []mo
 	}
 
 	b := m.Take(ctx, ob, ids)
-	m.SaveSettings(ctx, ob, b)
+	if slices.Contains(hostsOf(m.postponed), ids[0]) {
+		b.IgnoreTokens()
+	}
+
+	if m.change.purpose == Applying {
+		m.SaveSettings(ctx, ob, ids)
+	}
 	m.Store(ctx, ob, b, lists.Without(ids, hostsOf(m.postponed)))
 	m.current = append(m.current, b)
 	return ctx.Err()

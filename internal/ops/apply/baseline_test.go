@@ -91,11 +91,6 @@ func TestCleanupOfAnUndrainedNodeDoesNotWait(t *testing.T) {
 			t.Errorf("%s: want waiting: %t", id, waits)
 		}
 	}
-
-	c.Seen.Facts["cp5"] = inspect.Facts{Marker: "t", HasBaseline: true}
-	if !c.endsWayBack(nodes.Clean{Host: precond.On("cp5", &model.Host{})}) {
-		t.Error("the cleanup does not wait after an interrupted removal has stopped the node")
-	}
 }
 
 func TestFullEtcdIsRepairedDespiteAStoredBaseline(t *testing.T) {
