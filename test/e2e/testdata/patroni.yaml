@@ -75,6 +75,7 @@ spec:
       labels: {app: postgres, cluster-name: postgres} # Patroni selects by its labels and its scope
     spec:
       serviceAccountName: postgres
+      shareProcessNamespace: true # as PID 1, Patroni 3.0.2 logs from its SIGCHLD handler, which can deadlock it
       volumes: [{name: config, configMap: {name: patroni}}]
       containers:
       - name: postgres
