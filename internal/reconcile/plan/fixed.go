@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/util/lists"
 )
 
 // stillUsed refuses to remove an endpoint that a fixed client uses, or the hosts that it cannot do without. A host that is not known to
@@ -47,9 +46,9 @@ func (p Plan) FixedClientAdvice() (advice []string) {
 	slices.SortStableFunc(clients, func(a, b model.FixedClient) int { return cmp.Compare(a.Name, b.Name) })
 
 	for _, client := range clients {
-		advice = lists.Add(advice, fmt.Sprintf("to avoid the outage for %s, %s", client.Name, client.Fix))
+		advice = append(advice, fmt.Sprintf("to avoid the outage for %s, %s", client.Name, client.Fix))
 	}
-	return advice
+	return slices.Compact(advice)
 }
 
 // interrupted returns the fixed clients that lose their server during a stage, although the API keeps serving.
