@@ -35,11 +35,15 @@ func (c *Checker) SaveSettings(ctx context.Context, ob *observe.Observation, ids
 	}
 }
 
-// DiscardSettings removes the saved settings after a run that has changed hosts and lost nothing.
+// DiscardSettings removes the saved settings, unless a reachable host has yet to get the new ones. No comparison may be outstanding.
 func (c *Checker) DiscardSettings(ctx context.Context, ob *observe.Observation) {
-	if len(c.changed) == 0 {
+	pending := func(id model.HostID) bool {
+		return slices.ContainsFunc(elected, func(component model.Component) bool { return changesOnlySettings(ob, id, component) })
+	}
+	if slices.ContainsFunc(controlPlanes(ob), pending) {
 		return
 	}
+
 	c.onEach(ctx, ob, controlPlanes(ob), "remove the settings that were saved for a rollback", func(ctx context.Context, h host.Host) error {
 		return removeFiles(ctx, h, lists.Map(elected, ob.Goal.Layout.Own.SavedSettings)...)
 	})
@@ -47,6 +51,10 @@ func (c *Checker) DiscardSettings(ctx context.Context, ob *observe.Observation) 
 
 // RollBack restores the saved settings of the components that are among the losses, and returns a line for each.
 func (c *Checker) RollBack(ctx context.Context, ob *observe.Observation, lost []Problem) (report []string) {
+	if len(ob.Unfinished()) > 0 {
+		return nil
+	}
+
 	for _, component := range elected {
 		isLost := func(p Problem) bool { return p.Name == component.String() || p.Name == electionName(component) }
 		if !slices.ContainsFunc(lost, isLost) {
@@ -131,11 +139,16 @@ func readExisting(ctx context.Context, h host.Host, files []host.File) (map[stri
 	return found, nil
 }
 
-// restoreSettings does nothing unless the host has the files that the change has written.
+var errChangedSince = errors.New("its settings are not those that were to be applied")
+
+// restoreSettings requires the settings that the change has written. Of an adopted manifest, only the cluster file's flags are compared.
 func restoreSettings(ctx context.Context, e remote.Env, component model.Component) (restored bool, _ error) {
 	saved, err := loadSettings(ctx, e, component)
-	if saved.Files == nil || !e.Have.Hosts[e.ID()].Components[component].Disk.Is(saved.Applied) {
+	if saved.Files == nil {
 		return false, err
+	}
+	if !e.Have.Hosts[e.ID()].Components[component].Disk.Is(saved.Applied) {
+		return false, errChangedSince
 	}
 
 	desired := e.Goal.Host(e.ID()).Services[component]

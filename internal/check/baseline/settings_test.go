@@ -1,6 +1,7 @@
 package baseline
 
 import (
+	"errors"
 	"testing"
 
 	"quorate.dev/quorate/internal/config/layout"
@@ -47,7 +48,8 @@ func TestRollbackAfterTwoAttempts(t *testing.T) {
 		restored, err := restoreSettings(t.Context(), e, model.Scheduler)
 
 		file, _ := cp1.File(unit.Path())
-		if err != nil || string(file.Content) != tc.want || restored != (tc.want == "original") {
+		warnsOfEdit := errors.Is(err, errChangedSince) == (tc.onDisk == "edited")
+		if !warnsOfEdit || string(file.Content) != tc.want || restored != (tc.want == "original") {
 			t.Errorf("%s: the unit is %q; restored: %t, %v", name, file.Content, restored, err)
 		}
 	}

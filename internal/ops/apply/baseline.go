@@ -75,6 +75,8 @@ type comparison struct {
 	change    *Change
 	current   []*baseline.Baseline // the next stage waits for these
 	postponed []*baseline.Baseline // only a stage on further hosts does, and the end of the run
+	disrupted bool                 // it has taken or loaded a baseline
+	skipped   bool                 // it has left one for the next run
 }
 
 // compared runs change, which waits after each disruptive stage until what worked before works again.
@@ -103,7 +105,7 @@ func (c *Change) compared(ctx context.Context, change func() error) error {
 		return m.rollBack(ctx, err)
 	}
 
-	if err == nil {
+	if m.disrupted && !m.skipped {
 		m.DiscardSettings(ctx, e.LastObserved())
 	}
 	return err
@@ -165,6 +167,7 @@ func (m *comparison) resume(ctx context.Context) error {
 		if slices.Contains(hostsOf(m.current, m.postponed), id) {
 			continue
 		}
+		m.disrupted = true
 		b, err := m.Load(ctx, c.Seen, id)
 		switch {
 		case err != nil:
@@ -183,6 +186,11 @@ func (m *comparison) take(ctx context.Context, ob *observe.Observation, ids []mo
 	if len(ob.Have.Serving()) == 0 || ob.ForQueries() == nil {
 		return nil
 	}
+
+	if !m.disrupted { // an earlier run may have ended just before it could do this
+		m.DiscardSettings(ctx, ob)
+	}
+	m.disrupted = true
 
 	b := m.Take(ctx, ob, ids)
 	if slices.Contains(hostsOf(m.postponed), ids[0]) {
@@ -262,6 +270,7 @@ func (m *comparison) finish(ctx context.Context, ob *observe.Observation) error 
 	for _, b := range slices.Concat(m.current, m.postponed) {
 		if outOfReach(ob, b) {
 			m.Engine.Say("warning: %s: could not check that what worked before works again; the next apply does", plan.Hosts(b.Hosts))
+			m.skipped = true
 			continue
 		}
 		if err := m.Await(ctx, ob, b); err != nil {
