@@ -115,8 +115,8 @@ func explain(cmd *cobra.Command, err error) userError {
 	return e
 }
 
-// nothing reports whether no step of the run was started.
-func (t tally) nothing() bool { return t.steps == 0 && len(t.open) == 0 }
+// nothing reports whether the run has neither started a step nor replaced a file.
+func (t tally) nothing() bool { return t.steps == 0 && len(t.open) == 0 && len(t.kept) == 0 }
 
 // String describes what a run leaves behind.
 func (t tally) String() string {

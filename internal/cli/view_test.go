@@ -164,6 +164,14 @@ func TestTally(t *testing.T) {
 	message("completed steps: 1; started, possibly not finished: cp2: run etcd; w0: x; w1: x; and 3 more")
 }
 
+// A resumed run can roll back settings without starting a step.
+func TestReplacedFileIsAChange(t *testing.T) {
+	done := tally{kept: []remote.Kept{{Host: "cp1", Path: "/etc/a", At: "/kept/a"}}}
+	if strings.Contains(done.String(), "nothing") {
+		t.Error(done)
+	}
+}
+
 func TestReplaceFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "sub", "config")
 	if kept, err := replaceFile(path, []byte("one")); err != nil || kept != "" {

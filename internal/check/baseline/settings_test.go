@@ -28,7 +28,7 @@ func TestRollbackAfterTwoAttempts(t *testing.T) {
 	} {
 		unit := &service.Service{Name: "kube-scheduler"}
 		cp1 := hosttest.New("cp1")
-		cp1.Reply("")
+		cp1.Handle(hosttest.Frames(map[string]string{"output": ""}))
 		cp1.Put(unit.Path(), "original")
 		desired := &goal.Host{}
 		desired.Services[model.Scheduler] = unit
