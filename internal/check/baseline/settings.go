@@ -35,17 +35,24 @@ func (c *Checker) SaveSettings(ctx context.Context, ob *observe.Observation, ids
 	}
 }
 
-// DiscardSettings removes the saved settings, unless a reachable host has yet to get the new ones. No comparison may be outstanding.
+// DiscardSettings removes a component's saved settings once all hosts have the desired ones. No comparison may be outstanding.
 func (c *Checker) DiscardSettings(ctx context.Context, ob *observe.Observation) {
-	pending := func(id model.HostID) bool {
-		return slices.ContainsFunc(elected, func(component model.Component) bool { return changesOnlySettings(ob, id, component) })
-	}
-	if slices.ContainsFunc(controlPlanes(ob), pending) {
+	complete := lists.Where(elected, func(component model.Component) bool { return appliedEverywhere(ob.Have, ob.Goal.Want, component) })
+	if len(complete) == 0 {
 		return
 	}
 
 	c.onEach(ctx, ob, controlPlanes(ob), "remove the settings that were saved for a rollback", func(ctx context.Context, h host.Host) error {
-		return removeFiles(ctx, h, lists.Map(elected, ob.Goal.Layout.Own.SavedSettings)...)
+		return removeFiles(ctx, h, lists.Map(complete, ob.Goal.Layout.Own.SavedSettings)...)
+	})
+}
+
+// appliedEverywhere is false while a host is unreachable, because it may still lead with the old settings, and so hide the harm.
+func appliedEverywhere(have, want model.Cluster, component model.Component) bool {
+	return !slices.ContainsFunc(want.IDs(), func(id model.HostID) bool {
+		is, desired := have.Hosts[id], want.Hosts[id]
+		applied := is.Up() && model.Same(is.Components[component].Disk, desired.Components[component].Disk)
+		return desired.Runs(component) && !applied
 	})
 }
 

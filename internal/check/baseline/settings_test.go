@@ -54,3 +54,18 @@ func TestRollbackAfterTwoAttempts(t *testing.T) {
 		}
 	}
 }
+
+func TestSettingsAreKeptUntilAllHostsHaveTheNewOnes(t *testing.T) {
+	want := steptest.Want("cp1 cp2", "w1")
+	have := steptest.Fresh(want, steptest.Made("cp1 cp2", "w1"))
+	have.Edit("w1", func(h *model.Host) { h.Reached = model.Is(false) })
+	have.Edit("cp2", func(h *model.Host) { h.Components[model.Scheduler].Disk = model.Is("old") })
+	if appliedEverywhere(have, want, model.Scheduler) || !appliedEverywhere(have, want, model.ControllerManager) {
+		t.Error("only the change to the scheduler is incomplete")
+	}
+
+	have.Edit("cp2", func(h *model.Host) { h.Reached = model.Is(false) })
+	if appliedEverywhere(have, want, model.ControllerManager) {
+		t.Error("an unreachable host counts as changed")
+	}
+}

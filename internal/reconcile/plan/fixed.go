@@ -46,9 +46,12 @@ func (p Plan) FixedClientAdvice() (advice []string) {
 	slices.SortStableFunc(clients, func(a, b model.FixedClient) int { return cmp.Compare(a.Name, b.Name) })
 
 	for _, client := range clients {
-		advice = append(advice, fmt.Sprintf("to avoid the outage for %s, %s", client.Name, client.Fix))
+		line := fmt.Sprintf("to avoid the outage for %s, %s", client.Name, client.Fix)
+		if !slices.Contains(advice, line) {
+			advice = append(advice, line)
+		}
 	}
-	return slices.Compact(advice)
+	return advice
 }
 
 // interrupted returns the fixed clients that lose their server during a stage, although the API keeps serving.
