@@ -8,7 +8,7 @@ minutes=$1 searches=("${@:2}")
 for ((round = 0; SECONDS < minutes * 60; round++)); do
 	search=${searches[round % ${#searches[@]}]} seed=$SRANDOM
 	command=(env "QUORATE_SEED=$seed" make scenario "NAME=$search")
-	[ "$search" != soak ] || command=(make soak "SEED=$seed" SEQUENCE=1)
+	[ "$search" != soak ] || command=(make soak "SEED=$seed" "SEQUENCE=$((seed % 10 + 1))") # its place among the ten decides its settings
 
 	echo "search: ${command[*]}"
 	"${command[@]}" || { echo "search: round $((round + 1)) failed; to repeat it: ${command[*]}" >&2; exit 1; }
