@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/ops/drill"
 	"quorate.dev/quorate/internal/reconcile/engine"
 )
@@ -69,6 +70,7 @@ func drillRunCommand() *cobra.Command {
 	var which drill.Choice
 	var yes, outage bool
 	var hold time.Duration
+	var losses apply.Operation
 	cmd := &cobra.Command{Use: "run NAME… | --all | --random N", Short: "Inject faults, measure their impact, and undo them",
 		Example: "  quorate drill run -f prod.yaml kill-apiserver cut@leader\n  quorate drill run --random 3 --yes --junit drills.xml",
 		Long: `Show the predictions, ask for confirmation, and run the drills one at a time. Hosts undo their
@@ -86,9 +88,12 @@ Exit codes: 0 all passed, 1 a budget was exceeded or a drill failed, 3 refused.`
 	cmd.Flags().DurationVar(&hold, "for", 0, "how long to hold each fault (default: until the cluster has recovered)")
 	cmd.Flags().BoolVar(&outage, "accept-outage", false, "allow drills for which an outage is predicted")
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	lossFlags(cmd, &losses)
 	to.flags(cmd)
 	return drilling(cmd, &f, func(s *session, r *drill.Runner) error {
 		r.For, r.AcceptOutage = hold, outage
+		r.AcceptLoss = losses.AcceptLoss
+		r.ReadyTimeout = losses.ReadyTimeout
 		if which.Random > 0 && !cmd.Flags().Changed("seed") {
 			which.Seed = rand.Uint64N(1e6)
 			fmt.Fprintf(cmd.ErrOrStderr(), "note: --seed %d repeats this selection\n", which.Seed)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -63,7 +64,8 @@ func (s *session) leave(cmd *cobra.Command, f form, approved *leave.Plan) error 
 	if err != nil {
 		return err
 	}
-	if p.Text() != approved.Text() {
+	same := slices.Equal(p.Remove, approved.Remove) && slices.Equal(p.Keep, approved.Keep)
+	if !same || len(p.Blocked) > 0 {
 		return fmt.Errorf("%w: the cluster has changed in the meantime; run %s again", errRefused, command(cmd, "leave"))
 	}
 	if err := p.Apply(ctx); err != nil {

@@ -27,6 +27,20 @@ spec:
       containers: [{name: app, image: "` + testImage + `", imagePullPolicy: Never, args: [%[2]s]}]
 `
 
+const busyJob = `
+apiVersion: batch/v1
+kind: Job
+metadata: {name: report, namespace: busy}
+spec:
+  template:
+    spec:
+      restartPolicy: Never
+      terminationGracePeriodSeconds: 1
+      nodeSelector: {kubernetes.io/hostname: cp2}
+      tolerations: [{key: node-role.kubernetes.io/control-plane, operator: Exists}]
+      containers: [{name: job, image: "` + testImage + `", imagePullPolicy: Never, args: [sleep]}]
+`
+
 // testNoFalseAlarms rolls a node while other people scale, roll out and delete its workloads, a Job ends, and pods crash as before.
 func testNoFalseAlarms(t *testing.T, c *cluster) {
 	kubectl := func(args ...string) { c.kubectl(t, "cp1", append([]string{"-n", "busy"}, args...)...) }
@@ -37,7 +51,7 @@ func testNoFalseAlarms(t *testing.T, c *cluster) {
 	for name, args := range map[string]string{"scaled": "serve", "updated": "serve", "deleted": "serve", "crashing": "wrong"} {
 		c.create(t, "cp1", fmt.Sprintf(busyWorkload, name, args))
 	}
-	kubectl("create", "job", "report", "--image="+testImage, "--", "/quorate-test", "sleep")
+	c.create(t, "cp1", busyJob)
 	c.awaitKubectl(t, "the pods run", "cp1", "-n", "busy", "wait", "pods", "-l", "app!=crashing", "--for=condition=Ready")
 	eventually(t, "the others crash-loop", func() error {
 		looping := c.kubectl(t, "cp1", "-n", "busy", "get", "pods", "-o", "jsonpath={..containerStatuses[?(@.restartCount>2)].name}")
@@ -63,6 +77,36 @@ func testNoFalseAlarms(t *testing.T, c *cluster) {
 		t.Fatalf("roll: exit %d\n%s%s", code, timeline(r.seen), said(r))
 	}
 	kubectl("delete", "namespace", "busy")
+}
+
+// testLossStopsOtherCommands has a replica that cannot start again. That must stop a series of drills, and a roll; and the stopped roll
+// must hold up a reboot of another node.
+func testLossStopsOtherCommands(t *testing.T, c *cluster) {
+	for _, h := range c.controlPlanes() {
+		c.on(t, h, `PATH=$PATH:/opt/quorate/bin; ctr -n k8s.io images import --local "$1" && install -d -o 4242 /srv/ledger`, images)
+	}
+	c.create(t, "cp1", ledgerDeployment)
+	awaitReplicas := func() {
+		c.awaitKubectl(t, "all replicas are ready", "cp1", "wait", "deployment/ledger", "--for=jsonpath={.status.readyReplicas}=3")
+	}
+	drill := func(names ...string) result {
+		c.awaitDrillable(t, names[0])
+		return c.drill(t, append([]string{"run", "--yes", "--for=1s", "--accept-outage", briefChecks}, names...)...)
+	}
+	awaitReplicas()
+
+	c.on(t, "cp2", "mv /srv/ledger /srv/moved") // the running pod keeps its mount
+	boot := c.on(t, "cp3", "cat /proc/sys/kernel/random/boot_id")
+	drill("reboot@cp2", "reboot@cp3").want(t, 1).says(t, "--accept-loss", "deployment/default/ledger")
+	c.on(t, "cp2", "mv /srv/moved /srv/ledger")
+	awaitReplicas()
+
+	c.roll(t, "cp2", "--command", "mv /srv/ledger /srv/moved", briefChecks).want(t, 1).says(t, "deployment/default/ledger")
+	drill("reboot@cp3").want(t, 3).says(t, "a roll has not finished with this node")
+	c.on(t, "cp3", `grep -qx "$1" /proc/sys/kernel/random/boot_id`, boot)
+
+	c.abandonRoll(t)
+	c.kubectl(t, "cp1", "delete", "deployment/ledger", "--cascade=foreground")
 }
 
 // testControllersRollBack disables a controller of an adopted cluster.

@@ -91,6 +91,10 @@ func testComparisonWithManyPods(t *testing.T, c *cluster) {
 		t.Fatalf("roll: exit %d\n%s", code, said(r))
 	}
 
+	if memory == 0 {
+		t.Fatal("the memory of the roll could not be read")
+	}
+
 	t.Logf("a stage: %.2f s with 5,000 pods, and %.2f s without; a roll: %d MiB", full.Seconds(), empty.Seconds(), memory)
 	if full > 2*time.Second || memory >= 300 {
 		t.Error("the targets are 2 s and 300 MiB")

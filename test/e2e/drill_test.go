@@ -60,7 +60,9 @@ for p in $(pidof etcd); do grep 'Max file size  *0' /proc/$p/limits; done; true`
 }
 
 // isNote reports whether an event is a note. A drill emits one when its probes have started, and then one for each injected fault.
-func isNote(ev engine.Event) bool { return ev.Kind == engine.Note }
+func isNote(ev engine.Event) bool {
+	return ev.Kind == engine.Note && !strings.HasPrefix(ev.Text, "warning: ")
+}
 
 // broken starts a drill, and returns once its faults are injected.
 func (c *cluster) broken(t *testing.T, name string) *running {

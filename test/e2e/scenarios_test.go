@@ -120,6 +120,7 @@ var scenarios = []scenario{
 	{"scheduler-rollback", inRelease, 200, createdPair, createdPair, testSchedulerRollsBack, nil},
 	{"controllers-rollback", inRelease, 300, kubeadmUpgraded, kubeadmUpgraded, testControllersRollBack, nil},
 	{"no-false-alarms", inRelease, 120, kubeadmUpgraded, kubeadmUpgraded, testNoFalseAlarms, rolling},
+	{"loss-stops-others", inRelease, 300, kubeadmUpgraded, kubeadmUpgraded, testLossStopsOtherCommands, drilling},
 	{"harmful-changes", inRelease, 1200, kubeadmUpgraded, nil, testHarmfulChanges, rolling},
 	{"patroni-roll", inRelease, 600, patroniOutdated, patroniOutdated, testPatroniRoll, patroni},
 	{"patroni-upgrade", inRelease, 400, patroniOutdated, patroniUpgraded, testPatroniUpgrade, patroni},

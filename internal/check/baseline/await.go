@@ -124,16 +124,20 @@ func (c *Checker) awaitKubelet(ctx context.Context, ob *observe.Observation, b *
 func (c *Checker) unaccepted(all []Problem) []Problem {
 	outage := slices.ContainsFunc(all, func(p Problem) bool { return c.approved(p) && !p.stillServes })
 	return lists.Where(all, func(p Problem) bool {
-		named := slices.Contains(c.Accepted, p.Name) || slices.Contains(c.Accepted, All)
 		follows := outage && p.needsPods
-		return !named && !follows && !c.approved(p)
+		return !c.accepts(p.Name) && !follows && !c.approved(p)
 	})
+}
+
+func (c *Checker) accepts(name string) bool {
+	return slices.Contains(c.Accepted, name) || slices.Contains(c.Accepted, All)
 }
 
 // approved reports whether a workload's loss is a consequence of the plan.
 func (c *Checker) approved(p Problem) bool {
 	dispensable := p.stillServes || c.AcceptOutage
-	return slices.Contains(c.NotReplaced, p.owner) || (p.removed && p.noRoom && dispensable)
+	cannotReturn := p.removed || slices.Contains(c.Cordoned, p.node)
+	return slices.Contains(c.NotReplaced, p.owner) || (cannotReturn && p.noRoom && dispensable)
 }
 
 // losses returns what worked in the baseline, and does not now. Something that has been deleted is not a loss.

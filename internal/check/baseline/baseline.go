@@ -53,6 +53,8 @@ type Checker struct {
 	AcceptOutage bool
 	// NotReplaced are the controllers whose evicted pods do not return, according to the approved plan.
 	NotReplaced []types.UID
+	// Cordoned are nodes to which no pod has to return. Like removed ones, they may leave a replica without room.
+	Cordoned []model.HostID
 
 	changed      []model.HostID
 	said         []string              // names
@@ -71,11 +73,12 @@ type Problem struct {
 
 	// The rest is for workloads.
 	owner       types.UID
-	pod         *pod // one that is not ready, if there is any
-	elsewhere   bool // the stage's hosts did not have that replica
-	noRoom      bool // the scheduler finds no node for it
-	removed     bool // its node is being removed
-	stillServes bool // another replica is ready
+	node        model.HostID // where the replica ran
+	pod         *pod         // one that is not ready, if there is any
+	elsewhere   bool         // the stage's hosts did not have that replica
+	noRoom      bool         // the scheduler finds no node for it
+	removed     bool         // its node is being removed
+	stillServes bool         // another replica is ready
 }
 
 func (p Problem) String() string {
@@ -85,27 +88,56 @@ func (p Problem) String() string {
 	return plain.Line(p.Name + ": " + p.Evidence)
 }
 
-// attempts is how often Take repeats a query that fails.
-const attempts = 3
-
 // Take notes what works before some hosts are disrupted. A failure is only a warning, because the change may be the repair.
 func (c *Checker) Take(ctx context.Context, ob *observe.Observation, ids []model.HostID) *Baseline {
-	c.changed = lists.Add(c.changed, ids...)
-	b := &Baseline{Hosts: ids, Changed: slices.Clone(c.changed), File: c.Engine.Source.Digest, Working: map[string][]string{}}
-	b.Leaving = lists.Where(ob.Have.IDs(), func(id model.HostID) bool { return Leaves(ob, id) })
-
+	const attempts = 3
+	b := c.begin(ob, ids)
 	now := c.survey(ctx, ob, b, true)
 	for n := 1; n < attempts && now.err != nil && wait.Sleep(ctx, time.Second); n++ {
 		now = c.survey(ctx, ob, b, true)
 	}
-	if ctx.Err() != nil {
-		return b
+
+	if ctx.Err() == nil {
+		c.note(b, now)
+	}
+	return b
+}
+
+// TakeWithPods is Take for a stage that stops pods. It fails if they cannot be listed, because nothing would then wait for them.
+func (c *Checker) TakeWithPods(ctx context.Context, ob *observe.Observation, ids []model.HostID) (*Baseline, error) {
+	if c.accepts(podsName) {
+		return c.Take(ctx, ob, ids), ctx.Err()
 	}
 
+	b := c.begin(ob, ids)
+	now := c.survey(ctx, ob, b, true)
+	for end := time.Now().Add(min(c.Timeout, time.Minute)); now.err != nil && time.Now().Before(end) && wait.Sleep(ctx, time.Second); {
+		now = c.survey(ctx, ob, b, true)
+	}
+
+	switch {
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case now.err != nil:
+		return nil, fmt.Errorf("stopped before the next step on %s, because the nodes and pods could not be listed: %w\n"+
+			"To continue without waiting for workloads, add --accept-loss %s", model.Join(ids, ", "), now.err, podsName)
+	}
+	c.note(b, now)
+	return b, nil
+}
+
+func (c *Checker) begin(ob *observe.Observation, ids []model.HostID) *Baseline {
+	c.changed = lists.Add(c.changed, ids...)
+	return &Baseline{Hosts: ids, Changed: slices.Clone(c.changed), File: c.Engine.Source.Digest, Working: map[string][]string{},
+		Leaving: lists.Where(ob.Have.IDs(), func(id model.HostID) bool { return Leaves(ob, id) })}
+}
+
+// note adds what works to a baseline, and warns of the rest.
+func (c *Checker) note(b *Baseline, now survey) {
 	if now.err != nil {
 		c.warnOnce(unchecked(podsName, "", now.err))
 	} else {
-		b.Workloads = noteWorkloads(now.cluster, ids)
+		b.Workloads = noteWorkloads(now.cluster, b.Hosts)
 	}
 	for _, p := range now.probes {
 		if p.err != nil {
@@ -117,7 +149,6 @@ func (c *Checker) Take(ctx context.Context, ob *observe.Observation, ids []model
 			c.warnOnce(p.results.problems(p.host)...)
 		}
 	}
-	return b
 }
 
 func (c *Checker) warnOnce(problems ...Problem) {

@@ -28,20 +28,20 @@ func electionName(component model.Component) string { return path.Join("election
 
 // electionProbes check that the controller managers and schedulers of the stage lead, or could take over. The engine starts those that
 // are not running.
-func (c *Checker) electionProbes(ctx context.Context, ob *observe.Observation, b *Baseline) (all []probe) {
+func (c *Checker) electionProbes(ctx context.Context, ob *observe.Observation, b *Baseline, before bool) (all []probe) {
 	if c.candidates == nil {
 		c.candidates = map[string]*candidate{}
 	}
 
 	for _, id := range lists.Without(b.Hosts, b.Leaving) {
 		for _, component := range lists.Where(elected, ob.Have.At(id).Runs) {
-			p := probe{name: electionName(component), host: id}
+			p := probe{name: electionName(component), host: id, announces: true}
 			if c.candidates[p.key()] == nil {
 				c.candidates[p.key()] = &candidate{}
 			}
 			known := c.candidates[p.key()]
 
-			p.run = func() (results, error) { return c.tryElection(ctx, ob, id, component, known) }
+			p.run = func() (results, error) { return c.tryElection(ctx, ob, id, component, known, before) }
 			all = append(all, p)
 		}
 	}
@@ -49,7 +49,7 @@ func (c *Checker) electionProbes(ctx context.Context, ob *observe.Observation, b
 }
 
 func (c *Checker) tryElection(ctx context.Context, ob *observe.Observation, id model.HostID, component model.Component,
-	known *candidate) (results, error) {
+	known *candidate, before bool) (results, error) {
 	keys := ob.ForQueries()
 	if keys == nil {
 		return nil, errors.New("the cluster's keys could not be read")
@@ -64,10 +64,17 @@ func (c *Checker) tryElection(ctx context.Context, ob *observe.Observation, id m
 	address := net.JoinHostPort(layout.Loopback, ob.Goal.Layout.Ports(component)[0])
 
 	problem, err := known.check(ctx, func() (metrics, error) { return readMetrics(ctx, client, address) })
-	if errors.Is(err, errNotAuthorized) { // it may trust other clients than the API server does
+	inconclusive := err != nil || (problem != "" && !known.failing)
+	switch {
+	case before && inconclusive: // many hand-written units serve no metrics, or elect no leader
 		return nil, nil
-	}
-	if err != nil { // many hand-written units serve no metrics, so this is not worth a warning before the stage
+	case errors.Is(err, errNotAuthorized): // it may trust other clients than the API server does
+		if !known.unreadable {
+			c.Engine.Say("warning: %s: could not check whether %s could lead: access to its metrics is now denied", id, component)
+		}
+		known.unreadable = true
+		return nil, nil
+	case err != nil:
 		problem = "its metrics could not be read: " + err.Error()
 	}
 	return results{electionName(component): problem}, nil
@@ -75,8 +82,9 @@ func (c *Checker) tryElection(ctx context.Context, ob *observe.Observation, id m
 
 // candidate is what earlier checks have seen of one controller manager or scheduler.
 type candidate struct {
-	last    metrics
-	failing bool
+	last       metrics
+	failing    bool
+	unreadable bool // the operator has been told
 }
 
 // check returns why a process could not become the leader, or "". Apart from renewing watches, a standby only reads its Lease. So if

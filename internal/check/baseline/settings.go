@@ -58,7 +58,7 @@ func appliedEverywhere(have, want model.Cluster, component model.Component) bool
 
 // RollBack restores the saved settings of the components that are among the losses, and returns a line for each.
 func (c *Checker) RollBack(ctx context.Context, ob *observe.Observation, lost []Problem) (report []string) {
-	if len(ob.Unfinished()) > 0 {
+	if duringOtherOperation(ob) {
 		return nil
 	}
 
@@ -68,7 +68,10 @@ func (c *Checker) RollBack(ctx context.Context, ob *observe.Observation, lost []
 			continue
 		}
 
-		for _, id := range controlPlanes(ob) {
+		for _, id := range lists.Where(ob.Goal.Want.IDs(), func(id model.HostID) bool { return ob.Goal.Want.At(id).Runs(component) }) {
+			if !ob.Have.Hosts[id].Up() {
+				c.Engine.Say("warning: %s could not be queried, so any new settings of its %s stay in place", id, component)
+			}
 			c.onEach(ctx, ob, []model.HostID{id}, "roll back "+component.String(), func(ctx context.Context, _ host.Host) error {
 				restored, err := restoreSettings(ctx, c.Engine.EnvOn(ob, id), component)
 				if restored {
@@ -79,6 +82,10 @@ func (c *Checker) RollBack(ctx context.Context, ob *observe.Observation, lost []
 		}
 	}
 	return report
+}
+
+func duringOtherOperation(ob *observe.Observation) bool {
+	return slices.ContainsFunc(ob.Unfinished(), func(u observe.Unfinished) bool { return u.Progress != observe.Unverified })
 }
 
 func controlPlanes(ob *observe.Observation) []model.HostID {
@@ -93,7 +100,7 @@ func changesOnlySettings(ob *observe.Observation, id model.HostID, component mod
 	}
 
 	is, desired := have.Components[component], want.Components[component]
-	return model.Differs(is.Disk, desired.Disk) && is.Version == desired.Version && len(ob.Unfinished()) == 0
+	return model.Differs(is.Disk, desired.Disk) && is.Version == desired.Version && !duringOtherOperation(ob)
 }
 
 // filesOf returns a service's configuration files, and last its unit or manifest.

@@ -42,6 +42,7 @@ type probe struct {
 	host      model.HostID // "" if it concerns the whole cluster
 	announces bool         // neither the plan nor status shows its problems
 	needsPods bool         // as in Problem
+	brief     bool         // one lost packet can make it time out
 	run       func() (results, error)
 
 	results results
@@ -49,6 +50,16 @@ type probe struct {
 }
 
 func (p probe) key() string { return path.Join(p.name, string(p.host)) }
+
+// try repeats a brief probe that fails before the stage, because it would not be compared afterwards.
+func (p probe) try(before bool) (results, error) {
+	found, err := p.run()
+	failed := err != nil || len(found.problems(p.host)) > 0
+	if before && p.brief && failed {
+		return p.run()
+	}
+	return found, err
+}
 
 // survey is the state of everything that a baseline compares.
 type survey struct {
@@ -66,12 +77,12 @@ func (c *Checker) survey(ctx context.Context, ob *observe.Observation, b *Baseli
 	}
 	read := sync.OnceValues(func() (cluster, error) { return readCluster(ctx, s.api) })
 	all := slices.Concat(c.clusterProbes(ctx, ob, s.api, b, before), c.nodeProbes(ctx, ob, s.api, b, before),
-		c.electionProbes(ctx, ob, b), c.hostProbes(ctx, ob, s.api, b, read))
+		c.electionProbes(ctx, ob, b, before), c.hostProbes(ctx, ob, s.api, b, read))
 	s.probes = lists.Where(all, func(p probe) bool { return before || len(b.Working[p.key()]) > 0 })
 
 	var wg sync.WaitGroup
 	wg.Go(func() { s.cluster, s.err = read() })
-	host.Each(s.probes, func(i int, p probe) { s.probes[i].results, s.probes[i].err = p.run() })
+	host.Each(s.probes, func(i int, p probe) { s.probes[i].results, s.probes[i].err = p.try(before) })
 	wg.Wait()
 
 	s.cluster.leaving = b.Leaving
@@ -91,7 +102,7 @@ func (c *Checker) clusterProbes(ctx context.Context, ob *observe.Observation, ap
 		}})
 	}
 	if id := b.Hosts[0]; ob.Have.Hosts[id].Roles.Has(model.ControlPlane) && !slices.Contains(b.Leaving, id) {
-		all = append(all, probe{name: tokensName, run: func() (results, error) { return c.tryToken(ctx, ob, api, b) }})
+		all = append(all, probe{name: tokensName, announces: true, run: func() (results, error) { return c.tryToken(ctx, ob, api, b) }})
 	}
 	return all
 }
@@ -101,13 +112,13 @@ func (c *Checker) nodeProbes(ctx context.Context, ob *observe.Observation, api *
 	service := sync.OnceValues(func() (string, error) { return dnsService(ctx, api.Raw) })
 	for _, id := range lists.Without(clients(ob, b.Hosts), b.Leaving) {
 		settings := sync.OnceValues(func() (*kubeapi.KubeletDNS, error) { return kubeapi.ReadKubeletDNS(ctx, api.Raw, string(id)) })
-		kubelet := probe{name: kubeletName, host: id, needsPods: true, run: func() (results, error) {
+		kubelet := probe{name: kubeletName, host: id, needsPods: true, announces: true, run: func() (results, error) {
 			_, err := settings()
 			return kubeletResults(err), nil
 		}}
 
 		all = append(all, kubelet,
-			probe{name: dnsName, host: id, needsPods: true, announces: true, run: func() (results, error) {
+			probe{name: dnsName, host: id, needsPods: true, announces: true, brief: true, run: func() (results, error) {
 				server, err := service()
 				if server == "" {
 					return nil, err
@@ -118,12 +129,12 @@ func (c *Checker) nodeProbes(ctx context.Context, ob *observe.Observation, api *
 				}
 				return tryDNS(ctx, c.host(ob, id), own, server, ob.Goal.File.Spec.Network.DNSDomain)
 			}},
-			probe{name: endpointName, host: id, run: func() (results, error) { return c.tryEndpoint(ctx, ob, id) }})
+			probe{name: endpointName, host: id, brief: true, run: func() (results, error) { return c.tryEndpoint(ctx, ob, id) }})
 	}
 
 	ids := peers(ob, b)
 	for _, id := range ids {
-		all = append(all, probe{name: "connections", host: id, run: func() (results, error) {
+		all = append(all, probe{name: "connections", host: id, announces: true, brief: true, run: func() (results, error) {
 			return tryConnections(ctx, c.host(ob, id), connections(ob, id, ids))
 		}})
 	}

@@ -130,6 +130,7 @@ func (r replicas) notReturned(ctx context.Context, get kubeapi.Getter, onHosts [
 		}
 
 		problem := r.problem(old)
+		problem.node = old.Node
 		problem.removed = removed
 		if i := slices.IndexFunc(unready, func(p pod) bool { return !p.terminating }); i >= 0 {
 			problem.pod = &unready[i]

@@ -182,3 +182,15 @@ func TestOnlyWhatWorkedCanBeLost(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestReplicaThatWaitsForACordonedNode(t *testing.T) {
+	c, stage := newFakeCluster("StatefulSet"), []model.HostID{"a"}
+	before := noteWorkloads(c.after(nil), stage)
+	lost := before.lost(t.Context(), c.get, c.after([]event{replaced(onA), unschedulable}), stage)
+
+	for id, want := range map[model.HostID]int{"a": 0, "b": 1} {
+		if got := (&Checker{Cordoned: []model.HostID{id}}).unaccepted(lost); len(got) != want {
+			t.Errorf("with %s cordoned: got %v", id, got)
+		}
+	}
+}

@@ -38,7 +38,8 @@ var alwaysDenied = regexp.MustCompile(`violates PodSecurity|error looking up ser
 func (s *Seen) AssessEvictions(ctx context.Context, p *plan.Plan, connect func() (API, error)) (notReplaced []types.UID) {
 	deleting := func(st plan.Stage) []plan.About {
 		return lists.Where(lists.Map(st.Steps, plan.Step.About), func(a plan.About) bool {
-			return (a.Drains || a.DeletesProxyPod) && !s.API.Nodes[a.Host].Silent // the pods of a lost node are already out of service
+			onHost := (a.Drains || a.DeletesProxyPod) && !s.API.Nodes[a.Host].Silent // the pods of a lost node are already out of service
+			return onHost || a.RestartsPods
 		})
 	}
 	var steps []plan.About
@@ -66,9 +67,13 @@ func (s *Seen) AssessEvictions(ctx context.Context, p *plan.Plan, connect func()
 					notReplaced = lists.Add(notReplaced, owner(pod))
 				}
 			}
+			where := " on " + string(step.Host)
+			if step.RestartsPods {
+				where = ""
+			}
 			for why, names := range lost.All() {
 				st.Risk, st.Reasons = plan.Outage, append(slices.Clone(st.Reasons),
-					plain.Line(fmt.Sprintf("OUTAGE: %s on %s would not be replaced: %s", lists.Abridge(names, ", ", 3), step.Host, why)))
+					plain.Line(fmt.Sprintf("OUTAGE: %s%s would not be replaced: %s", lists.Abridge(names, ", ", 3), where, why)))
 			}
 		}
 	}
@@ -76,6 +81,9 @@ func (s *Seen) AssessEvictions(ctx context.Context, p *plan.Plan, connect func()
 }
 
 func deletedBy(step plan.About, p corev1.Pod) bool {
+	if step.RestartsPods {
+		return kubeapi.RestartsForCA(&p)
+	}
 	selected := (step.Drains && kubeapi.Movable(&p)) || (step.DeletesProxyPod && kubeProxyPod(&p))
 	return selected && p.Spec.NodeName == string(step.Host) && p.DeletionTimestamp == nil && owner(p) != ""
 }
@@ -95,7 +103,8 @@ func (s *Seen) tryReplacements(ctx context.Context, connect func() (API, error),
 		return nil, nil, err
 	}
 	pods, err := kubeapi.List(ctx, api.Raw, "/api/v1/pods", nil, func(p corev1.Pod) bool {
-		return slices.ContainsFunc(steps, func(step plan.About) bool { return deletedBy(step, p) })
+		onLostNode := s.API.Nodes[model.HostID(p.Spec.NodeName)].Silent
+		return !onLostNode && slices.ContainsFunc(steps, func(step plan.About) bool { return deletedBy(step, p) })
 	})
 	if err != nil || len(pods) == 0 {
 		return nil, nil, err

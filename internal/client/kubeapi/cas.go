@@ -119,6 +119,13 @@ func caReader(p *corev1.Pod, since map[string]time.Time) CAReader {
 	return r
 }
 
+// RestartsForCA reports whether --restart-pods evicts a pod that is older than the Kubernetes CA's certificate.
+func RestartsForCA(p *corev1.Pod) bool {
+	finished := p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
+	reader := caReader(p, nil)
+	return !finished && reader.Old && reader.Owner != "" && slices.ContainsFunc(p.Spec.Volumes, mountsRootCA)
+}
+
 func mountsRootCA(v corev1.Volume) bool {
 	return v.ConfigMap != nil && v.ConfigMap.Name == RootCA || v.Projected != nil &&
 		slices.ContainsFunc(v.Projected.Sources, func(s corev1.VolumeProjection) bool { return s.ConfigMap != nil && s.ConfigMap.Name == RootCA })

@@ -45,13 +45,34 @@ func (c *Change) repairs() bool {
 func (c *Change) renewsExpired() bool {
 	now := time.Now()
 	expired := func(e observe.Expiry) bool { return e.Kind == observe.ManagedExpiry && now.After(e.NotAfter) }
-	return c.Seen.Have.ExpiredCA.Essential || c.plan.Any(func(s plan.Step, before model.Cluster) bool {
-		id := s.About().Host
-		after := before.Only(id)
-		s.Effect(&after)
-		renews := !model.Same(before.Hosts[id].Certs, after.Hosts[id].Certs) && !baseline.Leaves(c.Seen, id)
-		return renews && slices.ContainsFunc(c.Seen.ExpiriesOn(id, now), expired)
-	})
+
+	var renewed []model.HostID
+	before := c.plan.Have
+	for _, st := range c.plan.Stages {
+		for _, s := range st.Steps {
+			id := s.About().Host
+			if renews(s, before) && !baseline.Leaves(c.Seen, id) && slices.ContainsFunc(c.Seen.ExpiriesOn(id, now), expired) {
+				renewed = append(renewed, id)
+			}
+		}
+		before = st.After
+	}
+	return c.Seen.Have.ExpiredCA.Essential || c.isRepairOf(renewed)
+}
+
+func renews(s plan.Step, before model.Cluster) bool {
+	id := s.About().Host
+	after := before.Only(id)
+	s.Effect(&after)
+	return !model.Same(before.Hosts[id].Certs, after.Hosts[id].Certs)
+}
+
+// isRepairOf is false if only workers are broken and the plan disrupts other hosts too, because those have something to lose.
+func (c *Change) isRepairOf(broken []model.HostID) bool {
+	disruptsOther := func(s plan.Step, before model.Cluster) bool {
+		return !slices.Contains(broken, s.About().Host) && plan.Disrupts(s, before)
+	}
+	return slices.ContainsFunc(broken, c.Seen.Have.IsCritical) || (len(broken) > 0 && !c.plan.Any(disruptsOther))
 }
 
 func (c *Change) drainsRemainingNode() bool {
@@ -192,7 +213,10 @@ func (m *comparison) take(ctx context.Context, ob *observe.Observation, ids []mo
 	}
 	m.disrupted = true
 
-	b := m.Take(ctx, ob, ids)
+	b, err := m.takeFor(ctx, ob, ids)
+	if err != nil {
+		return err
+	}
 	if slices.Contains(hostsOf(m.postponed), ids[0]) {
 		b.IgnoreTokens()
 	}
@@ -203,6 +227,18 @@ func (m *comparison) take(ctx context.Context, ob *observe.Observation, ids []mo
 	m.Store(ctx, ob, b, lists.Without(ids, hostsOf(m.postponed)))
 	m.current = append(m.current, b)
 	return ctx.Err()
+}
+
+// takeFor requires the list of pods if the plan drains one of the hosts. Removing a node that is not Ready is a repair.
+func (m *comparison) takeFor(ctx context.Context, ob *observe.Observation, ids []model.HostID) (*baseline.Baseline, error) {
+	drains := m.change.plan.Any(func(s plan.Step, _ model.Cluster) bool {
+		a := s.About()
+		return a.Drains && slices.Contains(ids, a.Host) && m.change.Seen.API.Nodes[a.Host].Ready
+	})
+	if drains {
+		return m.TakeWithPods(ctx, ob, ids)
+	}
+	return m.Take(ctx, ob, ids), nil
 }
 
 func (m *comparison) waits(s plan.Step, ob *observe.Observation) bool {

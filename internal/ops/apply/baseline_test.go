@@ -103,3 +103,13 @@ func TestFullEtcdIsRepairedDespiteAStoredBaseline(t *testing.T) {
 		}
 	}
 }
+
+func TestRepairOfAWorkerExemptsNoOtherHost(t *testing.T) {
+	c := removal(t)
+	c.plan = plan.AtOnce(c.Seen.Have, run.ConfigureKubelet{Host: precond.On("w1", &model.Host{})})
+	for broken, want := range map[string]bool{"": false, "w1": true, "w2": false, "cp1": true} {
+		if got := c.isRepairOf(steptest.Hosts(broken).List()); got != want {
+			t.Errorf("%q: got %t", broken, got)
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,7 +8,6 @@ import (
 	"quorate.dev/quorate/internal/check/baseline"
 	"quorate.dev/quorate/internal/check/doctor"
 	"quorate.dev/quorate/internal/check/upgrade"
-	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/util/finding"
@@ -61,6 +59,9 @@ var checks = []check{
 	{refuseWhile(observe.Interrupted), []exemption{emergencies, destruction, except("its plan finishes them", Applying, Rotating)}},
 	{refuseWhile(observe.Paused), []exemption{emergencies, destruction,
 		except("they can continue afterwards", Applying, Rotating, Rolling, Drilling)}},
+	{(*Change).checkUnverified, []exemption{emergencies, destruction, except("it waits for those hosts itself", Applying, Rotating),
+		except("it disrupts nothing", Leaving)}},
+	{(*Change).checkOutOfService, []exemption{emergencies, destruction, except("it finishes those hosts first", Rolling)}},
 	{(*Change).checkHostFaults, []exemption{emergencies, destruction}},
 	{(*Change).checkEvictions, []exemption{emergencies, destruction}},
 	{(*Change).checkNewHosts, []exemption{withoutFile, except("it must not wait for a host that is yet to be added", Recovering)}},
@@ -101,22 +102,6 @@ func (c *Change) checkUpgrade(ctx context.Context) {
 		c.explainStop(*c.route)
 	case upgrade.Due(c.Seen, c.plan):
 		c.op.CheckUpgrade(ctx, c.Seen, c.to).Hold(&c.plan, c.op.overrides())
-	}
-}
-
-// refuseWhile returns the check for the unfinished operations in one state.
-func refuseWhile(progress observe.Progress) func(*Change, context.Context) {
-	return func(c *Change, _ context.Context) {
-		kind := "unfinished"
-		if progress == observe.StillRunning {
-			kind = "roll"
-		}
-		for _, u := range c.Seen.Unfinished() {
-			if u.Progress == progress && len(c.plan.Stages) > 0 {
-				about := plan.About{Kind: kind, Host: cmp.Or(u.Host, model.HostID(c.Seen.Have.Name)), Title: "any change"}
-				c.refuse(plan.Refused{Step: about, Err: plan.OperatorError{Err: u}})
-			}
-		}
 	}
 }
 

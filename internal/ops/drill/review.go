@@ -11,20 +11,23 @@ import (
 )
 
 // review refuses faults that a host would not recover from, such as killing an etcd that would start with --force-new-cluster.
-func (r *Runner) review(ctx context.Context, setup *Setup, d Drill) error {
+func (r *Runner) review(ctx context.Context, setup *Setup, d Drill) (*apply.Change, error) {
 	steps := lists.Map(d.faults, func(f Fault) plan.Step { return faultStep{f} })
-	op := apply.Operation{Engine: r.Engine, Hosts: r.Hosts, AcceptOutage: r.AcceptOutage}
-	if err := op.Review(ctx, apply.Drilling, setup.Observation, plan.AtOnce(setup.Have, steps...)).Refusal(); err != nil {
-		return RefusedError{fmt.Errorf("%s: %w", d.Name, err)}
+	op := apply.Operation{Engine: r.Engine, Hosts: r.Hosts, AcceptOutage: r.AcceptOutage, AcceptLoss: r.AcceptLoss,
+		ReadyTimeout: r.ReadyTimeout}
+	change := op.Review(ctx, apply.Drilling, setup.Observation, plan.AtOnce(setup.Have, steps...))
+	if err := change.Refusal(); err != nil {
+		return nil, RefusedError{fmt.Errorf("%s: %w", d.Name, err)}
 	}
-	return nil
+	return change, nil
 }
 
 // faultStep is a fault that is injected and undone.
 type faultStep struct{ Fault }
 
 func (f faultStep) About() plan.About {
-	return plan.About{Kind: "drill", Host: f.Host, Title: f.String(), Disturbance: plan.Disturbance{Reboots: f.endsSSH()}}
+	disturbs := plan.Disturbance{Reboots: f.endsSSH(), FailsNode: f.takesNode()}
+	return plan.About{Kind: "drill", Host: f.Host, Title: f.String(), Disturbance: disturbs}
 }
 
 func (faultStep) Need(model.Cluster) error { return nil }

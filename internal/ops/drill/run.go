@@ -30,6 +30,8 @@ type Runner struct {
 	// For is how long a fault is held; 0 means until the cluster has recovered.
 	For          time.Duration
 	AcceptOutage bool
+	AcceptLoss   []string      // as in apply.Operation
+	ReadyTimeout time.Duration // likewise
 	Say          func(format string, args ...any)
 	Benchmark    *Benchmark // nil for a user's drill
 
@@ -91,7 +93,12 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 	if err != nil {
 		return d, err
 	}
-	if err := r.review(ctx, setup, d); err != nil {
+	change, err := r.review(ctx, setup, d)
+	if err != nil {
+		return d, err
+	}
+	awaitBaseline, err := r.noteBaseline(ctx, change, d.faults)
+	if err != nil {
 		return d, err
 	}
 	r.tried = true
@@ -117,6 +124,9 @@ func (r *Runner) Run(ctx context.Context, name string) (Drill, error) {
 	t.Lanes = t.timeline(t.begun, t.begun+t.Took.Duration())
 	t.Series = lists.Map(slices.Concat(t.lanes, t.extra), func(l lane) *traffic.Series { return l.Series })
 	err = errors.Join(stopped, unhealed, unread, check.problem())
+	if err == nil {
+		err = awaitBaseline()
+	}
 	t.evaluate(err)
 	if unkept := t.api.PutVerdict(after, kubeapi.Verdict{Drill: name, Verdict: t.Verdict, At: t.At}); unkept != nil {
 		t.Notes = append(t.Notes, "status will not show this result: "+unkept.Error())

@@ -4,7 +4,7 @@ for f in $AT_KEEP_TIMER $AT_KEEP_SERVICE $AT_HISTORY_UNIT $AT_KEEP_PROGRAM $AT_K
 	[ ! -e "$f" ] || echo "remove $f"
 done
 ! grep -qs '^# BEGIN quorate' "$hosts" || echo "remove its two comments in $hosts (the entries between them stay)"
-for f in $AT_SNAPSHOTS $AT_HISTORY_DIR $AT_KEPT $AT_RESTORE $AT_ENCRYPTION $AT_MODULES $AT_SYSCTLS $AT_SYSCTLS_LAST; do
+for f in $AT_SNAPSHOTS $AT_HISTORY_DIR $AT_KEPT $AT_STATE/recipes $AT_RESTORE $AT_ENCRYPTION $AT_MODULES $AT_SYSCTLS $AT_SYSCTLS_LAST; do
 	[ ! -e "$f" ] || echo "keep $f"
 done
 sed -n 's/^dpkg-divert .* --remove //p' "$AT_STATE/recipes/containerd-2/go-back" 2>/dev/null | while IFS= read -r f; do

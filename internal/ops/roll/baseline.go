@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // newChecker keeps the baselines in the roll's own directory, so that they do not hold up an apply that repairs a cordoned node.
@@ -37,5 +38,15 @@ func (r *Roll) compare(ctx context.Context, ids []model.HostID) (err error) {
 	}
 
 	r.before.Hosts = ids // one may have left the file since
+	r.checker.Cordoned = r.leftCordoned(ids)
 	return r.report("compare", "wait for what worked before", ids, func(func(error)) error { return r.checker.Await(ctx, r.seen, r.before) })
+}
+
+// leftCordoned returns the nodes of the last stage that the operator had cordoned. After an earlier stage, a replica that waits for such
+// a node stops the roll, or the next drain could take a second one down.
+func (r *Roll) leftCordoned(ids []model.HostID) []model.HostID {
+	if len(lists.Without(r.record.Remaining, ids)) > 0 {
+		return nil
+	}
+	return lists.Where(ids, func(id model.HostID) bool { return r.record.Current[id].Cordoned })
 }

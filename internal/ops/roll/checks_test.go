@@ -32,15 +32,19 @@ type fakeCluster struct {
 	*Roll
 	sections     []string // what every host responds to a script
 	deniesPods   bool
+	hidesPods    bool
 	nodeSelector string // the pod's
 }
 
 func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	switch {
+	case r.URL.Path == "/api/v1/pods" && c.hidesPods:
+		w.WriteHeader(http.StatusForbidden)
 	case r.URL.Path == "/api/v1/pods":
 		fmt.Fprint(w, `{"items": [{"metadata": {"namespace": "shop", "name": "cart", "ownerReferences": [{"uid": "1", "controller": true}]},
-			"spec": {"nodeName": "w1", "nodeSelector": {`+c.nodeSelector+`}}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}]}`)
+			"spec": {"nodeName": "w1", "volumes": [{"configMap": {"name": "kube-root-ca.crt"}}],
+			"nodeSelector": {`+c.nodeSelector+`}}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}]}`)
 	case r.URL.Path == "/api/v1/namespaces/shop/pods" && c.deniesPods:
 		w.WriteHeader(http.StatusForbidden)
 		fmt.Fprint(w, `{"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": 403, "message": "violates PodSecurity"}`)
@@ -188,6 +192,31 @@ func TestOnlyTheControlPlanesListenersMustReturn(t *testing.T) {
 		c.seen.Facts[id] = inspect.Facts{Listeners: []inspect.Listener{{Port: "8443"}, {Port: "2383"}}}
 		if got := lists.Without(mustReturn(c.seen, id), working(c.seen.Have.Hosts[id])); fmt.Sprint(got) != want {
 			t.Errorf("%s: got %v, want %s", id, got, want)
+		}
+	}
+}
+
+func TestStageDoesNotBeginWithoutTheListOfPods(t *testing.T) {
+	c := newFakeCluster(t)
+	c.sections = []string{"attempts", "0"}
+	c.ReadyTimeout = time.Nanosecond
+	testenv.Check(t, c.refusal(t, "w1"))
+	c.checker = c.newChecker()
+	c.hidesPods = true
+	stage := c.Change.Plan().Stages[0]
+	testenv.Contains(t, fmt.Sprint(c.begin(t.Context(), stage)), "could not be listed", "--accept-loss pods")
+
+	c.record.Current = nil
+	c.checker.Accepted = []string{"pods"}
+	testenv.Check(t, c.begin(t.Context(), stage))
+}
+
+func TestOnlyTheLastStageMayLeaveAReplicaPending(t *testing.T) {
+	r := &Roll{record: observe.Roll{Current: map[model.HostID]observe.BeforeRoll{"w1": {Cordoned: true}, "w2": {}}}}
+	for remaining, want := range map[string]string{"w1 w2": "[w1]", "w1 w2 w3": "[]"} {
+		r.record.Remaining = steptest.Hosts(remaining).List()
+		if got := fmt.Sprint(r.leftCordoned(r.record.InProgress())); got != want {
+			t.Errorf("with %s remaining: got %s", remaining, got)
 		}
 	}
 }

@@ -23,6 +23,7 @@ func TestFaultsAgainstOperations(t *testing.T) {
 	has := func(id model.HostID, edit func(*model.Host)) func(*fakeCluster) {
 		return func(c *fakeCluster) { c.seen.Have.Edit(id, edit) }
 	}
+	reports := func(f inspect.Facts) func(*fakeCluster) { return func(c *fakeCluster) { c.seen.Facts["w2"] = f } }
 	moves := func(m model.Move) func(*fakeCluster) {
 		m.From = model.SetOf("192.0.2.9")
 		return has("w2", func(h *model.Host) { h.Move = m })
@@ -69,7 +70,9 @@ func TestFaultsAgainstOperations(t *testing.T) {
 		{"a node that was cordoned before", drained(true), "leave"},
 		{"an upgrade that has stopped", has("w2", func(h *model.Host) { h.Components[model.Kubelet].Version = "v1.23.17" }), ""},
 		{"a rotation", func(c *fakeCluster) { c.seen.Have.Generations[model.KubernetesCA] = 1 }, "leave"},
-		{"a roll that has stopped", rolls(false), "leave"},
+		{"a roll that has stopped", rolls(false), "apply rotate drill leave"},
+		{"an apply that has stopped at a loss", reports(inspect.Facts{Marker: "t", HasBaseline: true}), "roll drill"},
+		{"a failed --check", reports(inspect.Facts{Marker: "t", CheckPending: true}), "roll drill"},
 		{"a roll's script", rolls(true), "apply rotate drill leave"},
 	} {
 		c := newFakeCluster(t)
@@ -98,4 +101,53 @@ func TestResetOfASinglePointOfFailure(t *testing.T) {
 	for hosts, want := range map[string]string{"w1 w2": "<nil>", "cp2": "<nil>", "cp2 cp3": "no quorum", "cp1": "clients of the endpoint"} {
 		testenv.Contains(t, fmt.Sprint(c.ReviewReset(t.Context(), c.seen, steptest.Hosts(hosts).List()).Refusal()), want)
 	}
+}
+
+func TestRollAfterAnApplyThatHasStopped(t *testing.T) {
+	c := newFakeCluster(t)
+	c.seen.Facts["w2"] = inspect.Facts{Marker: "t", HasBaseline: true}
+	testenv.Check(t, c.refusal(t, "w2"))
+	testenv.Contains(t, fmt.Sprint(c.refusal(t, "w1")), "w2", "--accept-loss earlier-change")
+
+	c.AcceptLoss = []string{"earlier-change"}
+	testenv.Check(t, c.refusal(t, "w1"))
+}
+
+func TestStepsBesideARollThatHasStopped(t *testing.T) {
+	for name, tc := range map[string]struct {
+		id      model.HostID
+		does    plan.Disturbance
+		refused bool
+	}{
+		"a restart elsewhere":            {id: "w1"},
+		"a drain of the same node":       {id: "w2", does: plan.Disturbance{Drains: true}},
+		"a drain of a node that is down": {id: "cp3", does: plan.Disturbance{Drains: true}},
+		"a drain of another node":        {id: "w1", does: plan.Disturbance{Drains: true}, refused: true},
+		"a fault on another node":        {id: "w1", does: plan.Disturbance{FailsNode: true}, refused: true},
+		"a restart of all pods":          {id: "w2", does: plan.Disturbance{RestartsPods: true}, refused: true},
+	} {
+		c := newFakeCluster(t)
+		c.AcceptOutage = true
+		c.seen.API.Nodes["cp3"] = kubeapi.NodeStatus{}
+		c.seen.Facts["cp1"] = inspect.Facts{Marker: "t", Roll: `{"serial": 1, "remaining": ["w2"], "current": {"w2": {}}}`}
+
+		if err := c.refusalOfStep(t, tc.id, tc.does); (err != nil) != tc.refused {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestRestartOfPodsThatWouldNotBeReplaced(t *testing.T) {
+	c := newFakeCluster(t)
+	restart := plan.Disturbance{RestartsPods: true}
+	testenv.Check(t, c.refusalOfStep(t, "cp1", restart))
+
+	c.deniesPods = true
+	testenv.Contains(t, fmt.Sprint(c.refusalOfStep(t, "cp1", restart)), "shop/cart would not be replaced", "--accept-outage")
+}
+
+func (c *fakeCluster) refusalOfStep(t *testing.T, id model.HostID, does plan.Disturbance) error {
+	step := c.turn(id)
+	step.disturbs = does
+	return c.Review(t.Context(), apply.Rotating, c.seen, plan.AtOnce(c.seen.Have, step)).Refusal()
 }

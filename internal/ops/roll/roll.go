@@ -157,7 +157,11 @@ func (r *Roll) begin(ctx context.Context, st plan.Stage) error {
 			Working: mustReturn(r.seen, id), Pending: lists.Map(steps[id], func(a plan.About) string { return a.Kind })}
 	}
 
-	r.before = r.checker.Take(ctx, r.seen, hostsOf(st))
+	before, err := r.checker.TakeWithPods(ctx, r.seen, hostsOf(st))
+	if err != nil {
+		return err
+	}
+	r.before = before
 	r.checker.Store(ctx, r.seen, r.before, hostsOf(st))
 	return r.store(ctx)
 }

@@ -10,11 +10,15 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// These are stored in the roll's record.
+// These are stored in the roll's record, so they must not be reworded.
 const (
-	kubeVIP       = "kube-vip"
-	ownKeepalived = "a keepalived process"
-	listenerOn    = "a listener on port "
+	healthyMember  = "a healthy etcd member"
+	readyAPIServer = "a ready API server"
+	readyNode      = "a Ready node"
+	vipCandidate   = "a candidate for the virtual IP"
+	kubeVIP        = "kube-vip"
+	ownKeepalived  = "a keepalived process"
+	listenerOn     = "a listener on port "
 )
 
 // unmanaged lists the signs of services that quorate does not model.

@@ -63,8 +63,8 @@ func working(h model.Host) (out []string) {
 			out = append(out, v.String())
 		}
 	}
-	for what, is := range map[string]bool{"a healthy etcd member": h.Etcd.Healthy.Is(true), "a ready API server": h.Ready.Is(true),
-		"a Ready node": h.Node.Ready.Is(true), kubeVIP: h.KubeVIP.Running, "a candidate for the virtual IP": h.Carries()} {
+	for what, is := range map[string]bool{healthyMember: h.Etcd.Healthy.Is(true), readyAPIServer: h.Ready.Is(true),
+		readyNode: h.Node.Ready.Is(true), kubeVIP: h.KubeVIP.Running, vipCandidate: h.Carries()} {
 		if is {
 			out = append(out, what)
 		}

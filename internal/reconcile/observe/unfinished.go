@@ -25,6 +25,8 @@ const (
 	StillRunning Progress = iota // a host is being changed, even if nobody holds the lock
 	Interrupted                  // a host is half changed
 	Paused                       // the operator decides when it continues
+	Unverified                   // a host is changed, and the cluster has not been seen to work since
+	OutOfService                 // a roll has not finished with a node
 )
 
 // Unfinished lists all such operations.
@@ -54,6 +56,13 @@ func (o *Observation) Unfinished() (all []Unfinished) {
 
 	for _, id := range o.Have.IDs() {
 		rolling := roll.Unfinished() && slices.Contains(roll.InProgress(), id)
+		if rolling && o.Have.Hosts[id].Roles.Node() {
+			add(OutOfService, id, "a roll has not finished with this node, so its pods may be down", roll.Advice())
+		}
+		if facts := o.Facts[id]; facts.HasBaseline || facts.CheckPending {
+			add(Unverified, id, "the checks after an earlier change to this host have not passed", apply)
+		}
+
 		switch h, n := o.Have.Hosts[id], o.API.Nodes[id]; {
 		case h.Move.Pending():
 			add(Interrupted, id, "it is configured for another address than the one in the cluster file", apply)

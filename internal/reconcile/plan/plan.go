@@ -36,6 +36,8 @@ type About struct {
 type Disturbance struct {
 	Drains          bool // its pods are evicted
 	DeletesProxyPod bool // its kube-proxy pod is deleted
+	RestartsPods    bool // the pods that mount the Kubernetes CA are evicted, on all nodes
+	FailsNode       bool // its node stops working without a drain
 	Reboots         bool // everything that runs there has to start again
 	RunsScript      bool // anything may be restarted
 	MayRepair       bool // the host's faults may be gone before they matter, so the step checks them itself

@@ -120,6 +120,7 @@ func (s RotateCAs) About() plan.About {
 		a.Limit = plan.CopyLimit
 		if s.rotation.RestartPods {
 			a.Title = "restart pods, then " + a.Title
+			a.RestartsPods = true
 		}
 	}
 	return a
