@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/certs"
+	"quorate.dev/quorate/internal/reconcile/step/membership"
 	"quorate.dev/quorate/internal/reconcile/step/nodes"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -177,7 +178,18 @@ func (c *Change) disrupts(s plan.Step, ob *observe.Observation) bool {
 	planned := c.Seen.Have.Hosts[id]
 	isNew := planned.Up() && c.Seen.Facts[id].Marker == "" && !planned.Origin.Found()
 	cannotWait := s.About().Irreversible && c.abandonsPods(id)
-	return !isNew && !cannotWait && ob.Have.Hosts[id].Up() && plan.Disrupts(s, ob.Have)
+	isRepair := !s.About().Drains && c.rejoins(id)
+	return !isNew && !cannotWait && !isRepair && ob.Have.Hosts[id].Up() && plan.Disrupts(s, ob.Have)
+}
+
+// rejoins reports whether the plan replaces the etcd data of a host that does not serve. After a recovery, the API still shows such
+// nodes as Ready, and none of them can be until all have stopped their old members.
+func (c *Change) rejoins(id model.HostID) bool {
+	h := c.Seen.Have.At(id)
+	return h.Roles.Has(model.EtcdHost) && !h.Ready.Is(true) && c.plan.Any(func(s plan.Step, _ model.Cluster) bool {
+		step, ok := s.(membership.SetAside)
+		return ok && step.ID == id
+	})
 }
 
 // resume loads the baselines of earlier runs. A cluster file that was changed since may be the repair, so it goes first on the hosts

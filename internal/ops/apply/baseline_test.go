@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step/certs"
+	"quorate.dev/quorate/internal/reconcile/step/membership"
 	"quorate.dev/quorate/internal/reconcile/step/nodes"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/reconcile/step/run"
@@ -110,6 +111,23 @@ func TestRepairOfAWorkerExemptsNoOtherHost(t *testing.T) {
 	for broken, want := range map[string]bool{"": false, "w1": true, "w2": false, "cp1": true} {
 		if got := c.isRepairOf(steptest.Hosts(broken).List()); got != want {
 			t.Errorf("%q: got %t", broken, got)
+		}
+	}
+}
+
+func TestHostsThatRejoinDoNotWaitForEachOther(t *testing.T) {
+	c := removal(t)
+	on := func(id model.HostID) precond.Host { return precond.On(id, &model.Host{}) }
+	c.Seen.Have.Edit("cp2", func(h *model.Host) { h.Ready = model.Is(false) })
+	aside := membership.SetAside{Host: on("cp2")}
+	c.plan = plan.AtOnce(c.Seen.Have, aside)
+
+	if !plan.Disrupts(aside, c.Seen.Have) || c.disrupts(aside, c.Seen) {
+		t.Error("moving the data aside must stop etcd, without a wait")
+	}
+	for _, s := range []plan.Step{nodes.Drain{Host: on("cp2")}, run.ConfigureKubelet{Host: on("cp1")}} {
+		if !c.disrupts(s, c.Seen) {
+			t.Errorf("%s does not wait", s.About().Key())
 		}
 	}
 }
