@@ -178,14 +178,14 @@ func (c *Change) disrupts(s plan.Step, ob *observe.Observation) bool {
 	planned := c.Seen.Have.Hosts[id]
 	isNew := planned.Up() && c.Seen.Facts[id].Marker == "" && !planned.Origin.Found()
 	cannotWait := s.About().Irreversible && c.abandonsPods(id)
-	isRepair := !s.About().Drains && c.rejoins(id)
+	isRepair := !s.About().Drains && c.rejoins(id, ob)
 	return !isNew && !cannotWait && !isRepair && ob.Have.Hosts[id].Up() && plan.Disrupts(s, ob.Have)
 }
 
-// rejoins reports whether the plan replaces the etcd data of a host that does not serve. After a recovery, the API still shows such
-// nodes as Ready, and none of them can be until all have stopped their old members.
-func (c *Change) rejoins(id model.HostID) bool {
-	h := c.Seen.Have.At(id)
+// rejoins reports whether the plan replaces the etcd data of a host that does not serve the API yet. After a recovery, such nodes
+// still appear Ready, and the planner promotes no learner until all of them have stopped their old members.
+func (c *Change) rejoins(id model.HostID, ob *observe.Observation) bool {
+	h := ob.Have.At(id)
 	return h.Roles.Has(model.EtcdHost) && !h.Ready.Is(true) && c.plan.Any(func(s plan.Step, _ model.Cluster) bool {
 		step, ok := s.(membership.SetAside)
 		return ok && step.ID == id
