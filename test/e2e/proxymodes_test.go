@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/testenv"
 	"quorate.dev/quorate/test/podclient"
 )
@@ -79,6 +80,42 @@ func badProxySetting(t *testing.T, c *cluster) {
 		t.Errorf("the ConfigMap or another node has changed from\n%s\nto\n%s", before, after)
 	}
 	c.edit(t, func(f *spec.Cluster) { f.Spec.KubeProxyConfiguration = nil })
+}
+
+// testProxyTrial gives the kube-proxy of a created cluster a setting with which it exits, and then a valid one.
+func testProxyTrial(t *testing.T, c *cluster) {
+	processes := func() []string {
+		return lists.Map(c.of(""), func(h string) string { return h + ": " + c.on(t, h, `pidof kube-proxy`) })
+	}
+	metricsAt := func(address string) {
+		c.edit(t, func(f *spec.Cluster) {
+			f.Spec.KubeProxyConfiguration = map[string]any{"metricsBindAddress": address, "bindAddressHardFail": true}
+		})
+	}
+
+	before := processes()
+	metricsAt("127.0.0.1:10248") // the kubelet has this port
+	killed := c.begin(t)
+	c.awaitScript(t, "the trial has begun", "cp1", `! pidof kube-proxy`)
+	killed.kill()
+	killed.end()
+
+	for range 2 {
+		c.apply(t).want(t, 1).says(t, "this node and the ConfigMap have the previous settings again")
+		if restarted := lists.Without(processes(), before); len(restarted) != 1 {
+			t.Errorf("kube-proxy has restarted on %v, want one node", restarted)
+		}
+	}
+
+	metricsAt("127.0.0.1:10349")
+	c.converge(t)
+	for _, h := range c.of("") {
+		c.awaitScript(t, "kube-proxy on "+h+" has the setting", h, `curl -fsS -m 5 http://127.0.0.1:10349/proxyMode`)
+	}
+	c.nothingToDo(t)
+	if stored := c.kubectl(t, "cp1", "-n", "kube-system", "get", "configmap/kube-proxy", "-o", "yaml"); strings.Contains(stored, "pending") {
+		t.Errorf("the trial is still recorded:\n%s", stored)
+	}
 }
 
 // usesOnlyNFTables checks that Services work on a host, and that it has no rules for them from another mode.

@@ -197,6 +197,7 @@ var scenarios = []scenario{
 	{"upgrade-not-ready", inRelease, 240, hosts(1, 2).on(upgradeFrom), nil, testUpgradeNotReady, upgrading},
 	{"upgrade-packages", inRelease, 420, hosts(1, 1).on(upgradeFrom), nil, testUpgradePackages, upgrading},
 	{"upgrade-emulated", inRelease, 240, hosts(3, 0), nil, testUpgradeEmulated, upgrading},
+	{"kubeadm-proxy-trial", inRelease, 120, hosts(1, 1).kubeadm().created(), nil, testProxyTrial, staticPods},
 	{"kubeadm-custom", inRelease, 270, hosts(3, 0).kubeadm(), nil, testKubeadmCustom, staticPods},
 	{"drill-timeouts", inRelease, 150, hosts(3, 0).then(forDrills).created(), nil, testDrillTimeouts, drilling},
 	{"triple-failure", inRelease, 480, procedureLab, nil, testProcedureD, balancing},

@@ -55,6 +55,25 @@ func RunPhases(ctx context.Context, c *kubeapi.Client, of component.Inputs, run 
 	return nil
 }
 
+// ProxyConfig returns the configuration that kubeadm would write to kube-proxy's ConfigMap.
+func ProxyConfig(run Kubeadm) (string, error) {
+	printed, err := run([]string{"addon", AddonKubeProxy, "--print-manifest"})
+	if err != nil {
+		return "", err
+	}
+	objects, err := printedObjects(printed)
+	if err != nil {
+		return "", fmt.Errorf("read kubeadm's kube-proxy manifest: %w", err)
+	}
+
+	for _, o := range objects {
+		if text, found, _ := unstructured.NestedString(o.(*unstructured.Unstructured).Object, "data", "config.conf"); found {
+			return text, nil
+		}
+	}
+	return "", errors.New("kubeadm's kube-proxy manifest has no configuration")
+}
+
 var separator = regexp.MustCompile(`(?m)^---`)
 
 // printedObjects skips kubeadm's messages about patches. kubeadm does not always end the line after a separator.

@@ -32,10 +32,17 @@ type Addon struct {
 	why    string
 	names  model.Published // the desired servers in the cluster's ConfigMaps
 	early  error           // why it must wait for its turn
+
+	updatesProxy bool
 }
 
 func (s Addon) About() plan.About {
-	return plan.About{Kind: "addon-" + s.Name, Host: s.ID, Title: "apply " + s.Name, Why: s.why, ChangesObjects: true}
+	a := plan.About{Kind: "addon-" + s.Name, Host: s.ID, Title: "apply " + s.Name, Why: s.why, ChangesObjects: true}
+	if s.updatesProxy {
+		a.DeletesProxyPod = true
+		a.Limit = plan.DownloadLimit
+	}
+	return a
 }
 
 func (s Addon) Need(c model.Cluster) error {
@@ -100,6 +107,9 @@ func (s Addon) Do(ctx context.Context, e remote.Env) error {
 			return addon.Apply(ctx, c, e.Goal.Base, s.Name)
 		}
 		run := func(phases ...[]string) ([]byte, error) { return addonPhases(ctx, e, phases...) }
+		if err := s.tryProxySettings(ctx, e, c, run); err != nil {
+			return err
+		}
 		if err := addon.RunPhases(ctx, c, e.Goal.Base, run, phases); err != nil {
 			return err
 		}

@@ -10,7 +10,6 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/remote"
-	"quorate.dev/quorate/internal/reconcile/step/endpoint"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/render/component"
@@ -79,11 +78,9 @@ func patchedCoreDNS(ctx context.Context, e remote.Env, of component.Inputs) (com
 	return of, err
 }
 
-// restartProxies restarts existing kube-proxy pods so that they load their new configuration, which kubeadm does not do. If they are to
-// use a different server, RestartProxy restarts them one by one instead.
+// restartProxies restarts existing kube-proxy pods so that they load their new configuration, which kubeadm does not do.
 func (s Addon) restartProxies(ctx context.Context, e remote.Env) error {
-	if s.Name != addon.AddonKubeProxy || e.Have.Addons[s.Name].Or(model.Installed{}).Digest == "" ||
-		len(endpoint.ProxyRule(e.Have, e.Goal.Want)) > 0 {
+	if !s.rollsOutProxy(e) {
 		return nil
 	}
 	_, err := remote.Sh(ctx, e, "restart the kube-proxy pods", `"$1" --kubeconfig "$2" -n kube-system rollout restart daemonset/kube-proxy`,

@@ -112,8 +112,13 @@ func (s ConfigureProxy) Do(ctx context.Context, e remote.Env) error {
 	if err != nil || !slices.Contains(config.Pending, string(s.ID)) {
 		return err
 	}
-	if err = loadProxy(ctx, e, c, config); err == nil {
-		return noteUpdated(ctx, c, string(s.ID))
+	return loadOrRevert(ctx, e, c, config)
+}
+
+func loadOrRevert(ctx context.Context, e remote.Env, c *kubeapi.Client, config kubeapi.ProxyConfig) error {
+	err := loadProxy(ctx, e, c, config)
+	if err == nil {
+		return noteUpdated(ctx, c, string(e.ID()))
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return ctx.Err()
@@ -135,16 +140,25 @@ func beginRollout(ctx context.Context, e remote.Env, c *kubeapi.Client) (kubeapi
 		if edit.To == "nftables" && edit.From != edit.To {
 			p.FormerMode = edit.From
 		}
-		if p.Previous = p.Working(); p.Previous == p.Text {
-			p.Behind, p.Begun = p.Pending, time.Now().UTC().Truncate(time.Second)
-		}
-		p.Text, p.Pending, p.Updated = edit.Text, nil, nil
-		for _, id := range e.Goal.Want.IDs() {
-			if e.Goal.Want.Hosts[id].Roles.Node() {
-				p.Pending = append(p.Pending, string(id))
-			}
-		}
+		offerToNodes(p, edit.Text, e.Goal.Want)
 	})
+}
+
+// offerToNodes replaces the configuration, and notes that every node has yet to load it.
+func offerToNodes(p *kubeapi.ProxyConfig, text string, want model.Cluster) {
+	p.Previous = p.Working()
+	if p.Previous == p.Text {
+		p.Behind = p.Pending
+		p.Begun = time.Now().UTC().Truncate(time.Second)
+	}
+
+	p.Text = text
+	p.Pending, p.Updated = nil, nil
+	for _, id := range want.IDs() {
+		if want.Hosts[id].Roles.Node() {
+			p.Pending = append(p.Pending, string(id))
+		}
+	}
 }
 
 func noteUpdated(ctx context.Context, c *kubeapi.Client, node string) error {

@@ -28,6 +28,9 @@ func Rule(have, want model.Cluster) (out []plan.Step) {
 	i := 0
 	for _, name := range slices.Sorted(maps.Keys(want.Addons)) {
 		id := through[i%len(through)]
+		if updatesProxy(have, want, name) { // an interrupted trial resumes on the same node
+			id = through[0]
+		}
 		switch off := want.Addons[name].Is(model.Installed{}); {
 		case off && have.Addons[name].Not(model.Installed{}): // only if it is known to be installed
 			out = append(out, RemoveAddon{precond.HostOf(want, id), name})
@@ -45,7 +48,7 @@ func Rule(have, want model.Cluster) (out []plan.Step) {
 // adopted cluster are edited rather than rendered, and only their workloads wait for their turn in an upgrade.
 func addonStep(have, want model.Cluster, at precond.Host, name string) plan.Step {
 	digest, adopted := want.Addons[name].Or(model.Installed{}).Digest, want.Origins.AdoptedKubeadm()
-	s := Addon{at, name, digest, whyAddon(have.Addons[name], digest), want.Published, nil}
+	s := Addon{at, name, digest, whyAddon(have.Addons[name], digest), want.Published, nil, updatesProxy(have, want, name)}
 	if !adopted || name == goal.ProxyAddon || name == goal.DNSAddon {
 		s.early = addonInTurn(have, want, at, name)
 	}

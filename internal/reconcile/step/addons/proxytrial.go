@@ -1,0 +1,84 @@
+package addons
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/yaml"
+
+	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/step/endpoint"
+	"quorate.dev/quorate/internal/render/addon"
+)
+
+// onTrial is a digest that matches no cluster file, so that the next apply rewrites the ConfigMap even if the change was taken back.
+const onTrial = "trial"
+
+// rollsOutProxy reports whether the step restarts the existing kube-proxy pods. If they are to use a different server, RestartProxy does.
+func (s Addon) rollsOutProxy(e remote.Env) bool {
+	installed := e.Have.Addons[s.Name].Or(model.Installed{}).Digest != ""
+	return s.Name == addon.AddonKubeProxy && installed && len(endpoint.ProxyRule(e.Have, e.Goal.Want)) == 0
+}
+
+// updatesProxy reports whether an add-on is the kube-proxy of a created cluster, and changes while its server stays the same.
+func updatesProxy(have, want model.Cluster, name string) bool {
+	digest := func(c model.Cluster) string { return c.Addons[name].Or(model.Installed{}).Digest }
+	changes := digest(have) != "" && digest(have) != digest(want)
+	return name == addon.AddonKubeProxy && changes && !want.Origins.AdoptedKubeadm() && !HasOtherServer(name, have.Published, want.Published)
+}
+
+// tryProxySettings tries new settings on the step's node, before kubeadm gives them to all nodes. A rollout would not stop, because
+// kube-proxy's pod is ready as soon as it starts.
+func (s Addon) tryProxySettings(ctx context.Context, e remote.Env, c *kubeapi.Client, run addon.Kubeadm) error {
+	if !s.updatesProxy || !s.rollsOutProxy(e) || e.Goal.Recovery != nil {
+		return nil
+	}
+
+	pods, err := c.ProxyPods(ctx, string(s.ID))
+	if err != nil {
+		return err
+	}
+	upgrades := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return !runsVersion(p, e.Goal.Artifacts.Versions.Kubernetes) })
+	if upgrades { // the settings may need the new version
+		return nil
+	}
+
+	text, err := addon.ProxyConfig(run)
+	if err != nil {
+		return err
+	}
+	config, err := c.ProxyConfig(ctx)
+	switch {
+	case errors.Is(err, fs.ErrNotExist): // kubeadm creates it again
+		return nil
+	case err != nil || text == config.Working():
+		return err
+	case len(config.Pending) == 0 && !proxyWorks(ctx, e, config):
+		e.Say("warning: kube-proxy on %s was not seen to work, so its new settings go to all nodes without a trial", s.ID)
+		return nil
+	}
+
+	if err := c.NoteAddon(ctx, s.Name, onTrial); err != nil {
+		return err
+	}
+	config, err = c.EditProxyConfig(ctx, func(p *kubeapi.ProxyConfig) { offerToNodes(p, text, e.Goal.Want) })
+	if err != nil {
+		return err
+	}
+	return loadOrRevert(ctx, e, c, config)
+}
+
+func runsVersion(p corev1.Pod, version string) bool {
+	return slices.ContainsFunc(p.Spec.Containers, func(c corev1.Container) bool { return service.ImageVersion(c.Image) == version })
+}
+
+func proxyWorks(ctx context.Context, e remote.Env, config kubeapi.ProxyConfig) bool {
+	var current proxyConfig
+	return yaml.Unmarshal([]byte(config.Text), &current) == nil && proxySynced(ctx, e, current) == nil
+}
