@@ -3,6 +3,7 @@ package podnetwork
 import (
 	"context"
 	"regexp"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -57,9 +58,13 @@ func (p pluginPolicy) maySelect(pod *corev1.Pod) bool {
 }
 
 // pluginPolicyFor names a plugin-specific policy that may apply to either end of a request, or returns "".
-func (o *objects) pluginPolicyFor(from *node, q request) string {
+func (j judge) pluginPolicyFor(from *node, q request) string {
+	if betweenTestPods(from, q) && j.testPodsConnect(q) {
+		return ""
+	}
+
 	usesDNSPods := q.kind == toService || q.kind == toDNS
-	for _, p := range o.pluginPolicies {
+	for _, p := range j.pluginPolicies {
 		clusterWide := p.Metadata.Namespace == ""
 		atDestination := usesDNSPods && p.Metadata.Namespace == metav1.NamespaceSystem
 		if q.peer != nil {
@@ -70,4 +75,15 @@ func (o *objects) pluginPolicyFor(from *node, q request) string {
 		}
 	}
 	return ""
+}
+
+func betweenTestPods(from *node, q request) bool { return from.fresh && q.peer != nil && q.peer.fresh }
+
+// testPodsConnect reports whether a request like this one has succeeded between two test pods. All have the same namespace and labels.
+func (j judge) testPodsConnect(like request) bool {
+	return slices.ContainsFunc(j.tested, func(from *node) bool {
+		return slices.ContainsFunc(from.requests, func(q request) bool {
+			return betweenTestPods(from, q) && q.failure == "" && q.to.Addr().Is6() == like.to.Addr().Is6()
+		})
+	})
 }

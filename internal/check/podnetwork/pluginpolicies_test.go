@@ -21,6 +21,7 @@ func TestPluginPoliciesExcuseOnlyTheirPods(t *testing.T) {
 		j := healthy()
 		for i, namespace := range []string{"kube-system", "web", "kube-system"} {
 			j.tested[i].pod.Namespace = namespace
+			j.tested[i].fresh = false
 		}
 		j.pluginPolicies = pluginPolicies(t.Context(), func(_ context.Context, path string, _ map[string]string) ([]byte, error) {
 			if !strings.Contains(path, "calico") {
@@ -31,6 +32,20 @@ func TestPluginPoliciesExcuseOnlyTheirPods(t *testing.T) {
 
 		if got, text := verdicts(j, c.fails); got != c.want {
 			t.Errorf("%s: got %q, want %q:\n%s", name, got, c.want, text)
+		}
+	}
+}
+
+func TestPolicyDoesNotExcuseANodeIfOtherTestPodsConnect(t *testing.T) {
+	for fails, want := range map[string]string{
+		"a>c b>c c>a c>b":         "a: b: c:EE",
+		"a>b a>c b>a b>c c>a c>b": "a:UU b:UU c:UU",
+	} {
+		j := healthy()
+		j.pluginPolicies = []pluginPolicy{{kind: "globalnetworkpolicies"}}
+
+		if got, text := verdicts(j, fails); got != want {
+			t.Errorf("%s: got %q, want %q:\n%s", fails, got, want, text)
 		}
 	}
 }

@@ -34,6 +34,8 @@ type verification struct {
 	Cluster
 	pods    map[model.HostID]corev1.Pod
 	refused map[model.HostID]string // why a node cannot have a test pod
+
+	hasPolicies bool // a request has failed, and the network plugin has policies
 }
 
 // Verify starts a test pod on each of the given nodes, and on other nodes as peers, and repeats the check until the nodes pass or time
@@ -41,7 +43,7 @@ type verification struct {
 // it returns.
 func (c Cluster) Verify(ctx context.Context, ids []model.HostID, waiting func(what string)) (_ []Result, err error) {
 	defer func() { err = errors.Join(err, c.removeTestObjects(ctx)) }()
-	v := verification{c, map[model.HostID]corev1.Pod{}, map[model.HostID]string{}}
+	v := verification{Cluster: c, pods: map[model.HostID]corev1.Pod{}, refused: map[model.HostID]string{}}
 	var done []Result
 	for begun, told := time.Now(), time.Now(); ; {
 		results, err := v.round(ctx, ids)
@@ -97,7 +99,7 @@ func obstacle(results []Result, err error) string {
 }
 
 // round checks the given nodes once.
-func (v verification) round(ctx context.Context, ids []model.HostID) (results []Result, err error) {
+func (v *verification) round(ctx context.Context, ids []model.HostID) (results []Result, err error) {
 	o, err := read(ctx, v.API.Raw)
 	if err != nil {
 		return nil, err
@@ -118,8 +120,12 @@ func (v verification) round(ctx context.Context, ids []model.HostID) (results []
 	if wanted == 0 {
 		return results, nil
 	}
-	for _, id := range lists.Without(Nodes(v.Seen), ids) { // with two peers, a fault can be traced to one end
-		if object, r := v.admit(o, id); r == nil && len(nodes) < 3 {
+	size := 3 // with two peers, a fault can be traced to one end
+	if v.hasPolicies {
+		size = wanted + 2 // two other nodes show whether the policies let test pods connect
+	}
+	for _, id := range lists.Without(Nodes(v.Seen), ids) {
+		if object, r := v.admit(o, id); r == nil && len(nodes) < size {
 			nodes = append(nodes, &node{id: id, object: object})
 		}
 	}
@@ -127,6 +133,7 @@ func (v verification) round(ctx context.Context, ids []model.HostID) (results []
 		return nil, err
 	}
 	checked := v.check(ctx, o, nodes)
+	v.hasPolicies = v.hasPolicies || len(o.pluginPolicies) > 0
 	peerStarting := slices.ContainsFunc(nodes, func(n *node) bool { return n.fresh && n.pod == nil })
 	for i, r := range checked[:wanted] {
 		r.starting = peerStarting && slices.Contains(r.Skipped, noPeer)
@@ -142,7 +149,7 @@ func (v verification) round(ctx context.Context, ids []model.HostID) (results []
 }
 
 // admit returns a host's Node, and a non-nil result if the node cannot be tested now.
-func (v verification) admit(o *objects, id model.HostID) (corev1.Node, *Result) {
+func (v *verification) admit(o *objects, id model.HostID) (corev1.Node, *Result) {
 	object, registered := o.node(id)
 	r := &Result{Node: id}
 	switch status := kubeapi.StatusOf(object); {
@@ -163,7 +170,7 @@ func (v verification) admit(o *objects, id model.HostID) (corev1.Node, *Result) 
 }
 
 // providePods gives each node a test pod. If the cluster does not admit one, the node is checked with its existing pods.
-func (v verification) providePods(ctx context.Context, o *objects, nodes []*node) error {
+func (v *verification) providePods(ctx context.Context, o *objects, nodes []*node) error {
 	if err := v.exemptTestPods(ctx, o); err != nil {
 		return err
 	}
@@ -205,7 +212,7 @@ func rejected(err error) bool {
 		apierrors.IsForbidden(err) && !strings.Contains(err.Error(), "service account")
 }
 
-func (v verification) explainMissingPod(ctx context.Context, o *objects, r *Result) {
+func (v *verification) explainMissingPod(ctx context.Context, o *objects, r *Result) {
 	p := v.pods[r.Node]
 	if p.Status.PodIP != "" && p.Status.Phase != corev1.PodFailed {
 		r.Unknown = append(r.Unknown, "DNS, Services and traffic between nodes: the test pod got an address, but none of its processes was found")
