@@ -105,6 +105,11 @@ func testLossStopsOtherCommands(t *testing.T, c *cluster) {
 	drill("reboot@cp3").want(t, 3).says(t, "a roll has not finished with this node")
 	c.on(t, "cp3", `grep -qx "$1" /proc/sys/kernel/random/boot_id`, boot)
 
+	before := file(t, c.File)
+	c.edit(t, func(f *spec.Cluster) { f.Spec.PKI.CADays = 7300 })
+	c.rotate(t, "ca", "--extend", "--restart-pods").want(t, 3).says(t, "a roll has not finished with this node")
+	testenv.WriteFile(t, c.File, before, 0o644)
+
 	c.abandonRoll(t)
 	c.kubectl(t, "cp1", "delete", "deployment/ledger", "--cascade=foreground")
 }

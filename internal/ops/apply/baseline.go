@@ -186,7 +186,8 @@ func (c *Change) disrupts(s plan.Step, ob *observe.Observation) bool {
 // still appear Ready, and the planner promotes no learner until all of them have stopped their old members.
 func (c *Change) rejoins(id model.HostID, ob *observe.Observation) bool {
 	h := ob.Have.At(id)
-	return h.Roles.Has(model.EtcdHost) && !h.Ready.Is(true) && c.plan.Any(func(s plan.Step, _ model.Cluster) bool {
+	serves := h.Ready.Is(true) && !h.Etcd.Member.Is(model.NoMember) // the old members may have a quorum of their own
+	return h.Roles.Has(model.EtcdHost) && !serves && c.plan.Any(func(s plan.Step, _ model.Cluster) bool {
 		step, ok := s.(membership.SetAside)
 		return ok && step.ID == id
 	})
@@ -245,7 +246,7 @@ func (m *comparison) take(ctx context.Context, ob *observe.Observation, ids []mo
 func (m *comparison) takeFor(ctx context.Context, ob *observe.Observation, ids []model.HostID) (*baseline.Baseline, error) {
 	drains := m.change.plan.Any(func(s plan.Step, _ model.Cluster) bool {
 		a := s.About()
-		return a.Drains && slices.Contains(ids, a.Host) && m.change.Seen.API.Nodes[a.Host].Ready
+		return a.Drains && slices.Contains(ids, a.Host) && m.change.mayRunPods(a.Host)
 	})
 	if drains {
 		return m.TakeWithPods(ctx, ob, ids)

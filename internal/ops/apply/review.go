@@ -87,7 +87,7 @@ func (c *Change) review(ctx context.Context, purpose Purpose) {
 
 func (c *Change) refuse(steps ...plan.Refused) { c.plan.Blocked = append(c.plan.Blocked, steps...) }
 
-func (c *Change) note(notes ...string) { c.plan.Notes = append(c.plan.Notes, notes...) }
+func (c *Change) note(notes ...string) { c.plan.Notes = lists.Add(c.plan.Notes, notes...) }
 
 // proceeds reports whether the plan has steps, and nothing has blocked it so far.
 func (c *Change) proceeds() bool { return len(c.plan.Blocked) == 0 && len(c.plan.Stages) > 0 }

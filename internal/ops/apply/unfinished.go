@@ -39,16 +39,23 @@ func (c *Change) checkOutOfService(context.Context) {
 	stopped := c.unfinished(observe.OutOfService)
 	stopsOtherPods := c.plan.Any(func(s plan.Step, _ model.Cluster) bool {
 		a := s.About()
-		stopsPods := (a.Drains || a.Reboots || a.FailsNode) && c.Seen.API.Nodes[a.Host].Ready
+		stopsPods := (a.Drains || a.Reboots || a.FailsNode) && c.mayRunPods(a.Host)
 		return a.RestartsPods || (stopsPods && !concerns(stopped, a.Host))
 	})
 
 	if c.purpose == Applying {
-		stopped = orElse(stopped, "take the upgrade or removal out of the cluster file for now")
+		stopped = orElse(stopped, "take an upgrade or removal that has not begun out of the cluster file for now")
 	}
 	if stopsOtherPods {
 		c.refuseFor(stopped, "stopping pods on other nodes")
 	}
+}
+
+// mayRunPods goes by the kubelet if an API server is serving, but could not be queried.
+func (c *Change) mayRunPods(id model.HostID) bool {
+	node, listed := c.Seen.API.Nodes[id]
+	unknown := !listed && c.Seen.API.Err != nil && len(c.Seen.Have.Serving()) > 0
+	return node.Ready || (unknown && c.Seen.Have.At(id).Runs(model.Kubelet))
 }
 
 func (c *Change) unfinished(progress observe.Progress) []observe.Unfinished {

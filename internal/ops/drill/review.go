@@ -26,7 +26,7 @@ func (r *Runner) review(ctx context.Context, setup *Setup, d Drill) (*apply.Chan
 type faultStep struct{ Fault }
 
 func (f faultStep) About() plan.About {
-	disturbs := plan.Disturbance{Reboots: f.endsSSH(), FailsNode: f.takesNode()}
+	disturbs := plan.Disturbance{Reboots: f.endsSSH(), FailsNode: f.takesNode() || f.takesHost()}
 	return plan.About{Kind: "drill", Host: f.Host, Title: f.String(), Disturbance: disturbs}
 }
 

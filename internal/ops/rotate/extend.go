@@ -36,7 +36,8 @@ func PlanExtension(ctx context.Context, op apply.Operation, r CARequest) (*apply
 	if err != nil {
 		return nil, err
 	}
-	if pending := !step.OnlyRecords(p); pending && ob.Have.ExpiredCA.Why == "" {
+	pending := !step.OnlyRecords(p)
+	if pending && ob.Have.ExpiredCA.Why == "" {
 		if !unfinished(ob.Have) {
 			return nil, RefusedError("other changes are pending; run quorate apply first")
 		}
@@ -50,7 +51,18 @@ func PlanExtension(ctx context.Context, op apply.Operation, r CARequest) (*apply
 	}
 	p = op.Engine.PlanWith(ob, x.Rule)
 	pods := oldTrust{op.Engine, r.RestartPods}
-	p.Notes = slices.Concat(p.Notes, notes, more, pods.planNotes(ctx, ob, slices.Contains(x.CAs, model.KubernetesCA), now))
+	podNotes := pods.planNotes(ctx, ob, slices.Contains(x.CAs, model.KubernetesCA), now)
+	evicts := r.RestartPods && len(podNotes) > 0
+	repairs := pending || ob.Have.ExpiredCA.Why != ""
+	if evicts && !repairs {
+		found, err := reviewPodRestart(ctx, op, ob)
+		if err != nil {
+			return nil, err
+		}
+		podNotes = append(podNotes, found...)
+	}
+
+	p.Notes = slices.Concat(p.Notes, notes, more, podNotes)
 	c := op.Review(ctx, apply.Rotating, ob, p)
 	c.Then = pods.finish
 	if r.RestartPods || slices.Contains(x.CAs, model.KubernetesCA) {
