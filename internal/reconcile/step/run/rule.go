@@ -47,6 +47,10 @@ func propose(have *model.Host, at precond.Host, c model.Cluster, awaitsKubeadm b
 		if len(ready) == 0 && len(not) > 0 {
 			ready = not[:1]
 		}
+		// This restart may wait at a gate. It must not absorb a later change to a load balancer, whose risk was approved separately.
+		if slices.Contains(ready, model.Containerd) && have.Runs(model.Containerd) {
+			ready = []model.Component{model.Containerd}
+		}
 		if slices.Contains(ready, model.Kubelet) {
 			ready = append(ready, later...)
 		}
