@@ -107,6 +107,10 @@ func testProxyTrial(t *testing.T, c *cluster) {
 		}
 	}
 
+	c.edit(t, func(f *spec.Cluster) { f.Spec.KubeProxyConfiguration = nil })
+	c.converge(t)
+	c.awaitKubectl(t, "kube-proxy has restarted", "cp1", "-n", "kube-system", "rollout", "status", "daemonset/kube-proxy")
+
 	metricsAt("127.0.0.1:10349")
 	c.converge(t)
 	for _, h := range c.of("") {

@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/step/addons"
 	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/reconcile/step/membership"
 	"quorate.dev/quorate/internal/reconcile/step/nodes"
@@ -178,7 +179,9 @@ func (c *Change) disrupts(s plan.Step, ob *observe.Observation) bool {
 	planned := c.Seen.Have.Hosts[id]
 	isNew := planned.Up() && c.Seen.Facts[id].Marker == "" && !planned.Origin.Found()
 	cannotWait := s.About().Irreversible && c.abandonsPods(id)
-	isRepair := !s.About().Drains && c.rejoins(id, ob)
+	_, isAddon := s.(addons.Addon)
+	mayRepairOthers := isAddon && len(baseline.StoredOn(c.Seen)) > 0 // it also reaches the hosts at which an earlier run has stopped
+	isRepair := mayRepairOthers || (!s.About().Drains && c.rejoins(id, ob))
 	return !isNew && !cannotWait && !isRepair && ob.Have.Hosts[id].Up() && plan.Disrupts(s, ob.Have)
 }
 

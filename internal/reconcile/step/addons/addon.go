@@ -46,7 +46,7 @@ func (s Addon) About() plan.About {
 }
 
 func (s Addon) Need(c model.Cluster) error {
-	return cmp.Or(s.Through(c), s.kubeadmReady(c), s.ready(c))
+	return cmp.Or(s.Through(c), s.kubeadmReady(c), s.ready(c), s.canReplaceProxy(c))
 }
 
 // ready checks that it is the addon's turn, and that the nodes are ready for it.

@@ -3,6 +3,7 @@ package addons
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"slices"
 
@@ -11,7 +12,6 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/endpoint"
 	"quorate.dev/quorate/internal/render/addon"
@@ -33,6 +33,16 @@ func updatesProxy(have, want model.Cluster, name string) bool {
 	return name == addon.AddonKubeProxy && changes && !want.Origins.AdoptedKubeadm() && !HasOtherServer(name, have.Published, want.Published)
 }
 
+// canReplaceProxy is the precondition of a trial.
+func (s Addon) canReplaceProxy(c model.Cluster) error {
+	for _, v := range []model.Component{model.Containerd, model.Kubelet, model.ControllerManager, model.Scheduler} {
+		if s.updatesProxy && s.Want.Runs(v) && !c.At(s.ID).Runs(v) {
+			return fmt.Errorf("its %s is not running yet", v)
+		}
+	}
+	return nil
+}
+
 // tryProxySettings tries new settings on the step's node, before kubeadm gives them to all nodes. A rollout would not stop, because
 // kube-proxy's pod is ready as soon as it starts.
 func (s Addon) tryProxySettings(ctx context.Context, e remote.Env, c *kubeapi.Client, run addon.Kubeadm) error {
@@ -44,8 +54,8 @@ func (s Addon) tryProxySettings(ctx context.Context, e remote.Env, c *kubeapi.Cl
 	if err != nil {
 		return err
 	}
-	upgrades := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return !runsVersion(p, e.Goal.Artifacts.Versions.Kubernetes) })
-	if upgrades { // the settings may need the new version
+	imageChanges := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return !runsImage(p, e.Goal.Base.ImageKubeProxy) })
+	if imageChanges { // the settings may need the new one
 		return nil
 	}
 
@@ -74,8 +84,8 @@ func (s Addon) tryProxySettings(ctx context.Context, e remote.Env, c *kubeapi.Cl
 	return loadOrRevert(ctx, e, c, config)
 }
 
-func runsVersion(p corev1.Pod, version string) bool {
-	return slices.ContainsFunc(p.Spec.Containers, func(c corev1.Container) bool { return service.ImageVersion(c.Image) == version })
+func runsImage(p corev1.Pod, image string) bool {
+	return slices.ContainsFunc(p.Spec.Containers, func(c corev1.Container) bool { return c.Image == image })
 }
 
 func proxyWorks(ctx context.Context, e remote.Env, config kubeapi.ProxyConfig) bool {

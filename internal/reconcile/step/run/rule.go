@@ -47,10 +47,7 @@ func propose(have *model.Host, at precond.Host, c model.Cluster, awaitsKubeadm b
 		if len(ready) == 0 && len(not) > 0 {
 			ready = not[:1]
 		}
-		// This restart may wait at a gate. It must not absorb a later change to a load balancer, whose risk was approved separately.
-		if slices.Contains(ready, model.Containerd) && have.Runs(model.Containerd) {
-			ready = []model.Component{model.Containerd}
-		}
+		ready = apartFromRuntime(have, ready)
 		if slices.Contains(ready, model.Kubelet) {
 			ready = append(ready, later...)
 		}
@@ -61,4 +58,16 @@ func propose(have *model.Host, at precond.Host, c model.Cluster, awaitsKubeadm b
 		}
 	}
 	return out
+}
+
+// apartFromRuntime gives a running containerd its own step, because its restart may wait at a gate. That must neither delay a repair, nor
+// absorb a later change to a load balancer, whose risk was approved separately.
+func apartFromRuntime(have *model.Host, ready []model.Component) []model.Component {
+	if !slices.Contains(ready, model.Containerd) || !have.Runs(model.Containerd) {
+		return ready
+	}
+	if stopped := slices.DeleteFunc(slices.Clone(ready), have.Runs); len(stopped) > 0 {
+		return stopped
+	}
+	return []model.Component{model.Containerd}
 }
