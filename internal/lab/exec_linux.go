@@ -47,13 +47,32 @@ func (l *Lab) Exec(ctx context.Context, host string, argv []string, stdin io.Rea
 	cmd := exec.CommandContext(ctx, enter[0], append(enter[1:], clean...)...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, stderr
 	cmd.WaitDelay = 5 * time.Second // background processes may hold its output open
-	if err := cmd.Run(); err != nil {
+	if err := runWithoutStopping(cmd); err != nil {
 		if ctx.Err() != nil {
 			err = ctx.Err()
 		}
 		return fmt.Errorf("%s: run %s: %w", host, argv[0], err)
 	}
 	return nil
+}
+
+// runWithoutStopping keeps nsenter running. It stops itself whenever its child is stopped, as all processes are at the end of a shutdown.
+// It would then never reap that child, and the host could not finish its reboot.
+func runWithoutStopping(cmd *exec.Cmd) error {
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+
+	done := make(chan error, 1)
+	go func() { done <- cmd.Wait() }()
+	for {
+		select {
+		case err := <-done:
+			return err
+		case <-time.After(time.Second):
+			_ = cmd.Process.Signal(unix.SIGCONT) // it may just have exited
+		}
+	}
 }
 
 // SSH replaces this process with an interactive ssh session to a host. It returns only on failure.

@@ -64,6 +64,9 @@ func TestLabLife(t *testing.T) {
 	if got := output(t, l, "cp1", "hostname"); got != "cp1" {
 		t.Errorf("hostname %s", got)
 	}
+	if got := output(t, l, "cp1", "sh", "-c", "kill -STOP $$; echo continued"); got != "continued" {
+		t.Errorf("a command that is stopped, as in a shutdown, printed %q", got)
+	}
 	if a, b := output(t, l, "cp1", "cat", "/etc/machine-id"), output(t, l, "w1", "cat", "/etc/machine-id"); a == b {
 		t.Error("both hosts have one machine-id")
 	}
