@@ -89,11 +89,12 @@ func testProxyTrial(t *testing.T, c *cluster) {
 	}
 	metricsAt := func(address string) {
 		c.edit(t, func(f *spec.Cluster) {
-			f.Spec.KubeProxyConfiguration = map[string]any{"metricsBindAddress": address, "bindAddressHardFail": true}
+			f.Spec.KubeProxyConfiguration["metricsBindAddress"] = address
+			f.Spec.KubeProxyConfiguration["bindAddressHardFail"] = true
 		})
 	}
 
-	before := processes()
+	before, original := processes(), file(t, c.File)
 	metricsAt("127.0.0.1:10248") // the kubelet has this port
 	killed := c.begin(t)
 	c.awaitScript(t, "the trial has begun", "cp1", `! pidof kube-proxy`)
@@ -101,13 +102,13 @@ func testProxyTrial(t *testing.T, c *cluster) {
 	killed.end()
 
 	for range 2 {
-		c.apply(t).want(t, 1).says(t, "this node and the ConfigMap have the previous settings again")
+		c.apply(t).want(t, 1).says(t, "address already in use", "this node and the ConfigMap have the previous settings again")
 		if restarted := lists.Without(processes(), before); len(restarted) != 1 {
 			t.Errorf("kube-proxy has restarted on %v, want one node", restarted)
 		}
 	}
 
-	c.edit(t, func(f *spec.Cluster) { f.Spec.KubeProxyConfiguration = nil })
+	testenv.WriteFile(t, c.File, original, 0o644)
 	c.converge(t)
 	c.awaitKubectl(t, "kube-proxy has restarted", "cp1", "-n", "kube-system", "rollout", "status", "daemonset/kube-proxy")
 
