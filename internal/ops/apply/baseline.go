@@ -180,7 +180,7 @@ func (c *Change) disrupts(s plan.Step, ob *observe.Observation) bool {
 	isNew := planned.Up() && c.Seen.Facts[id].Marker == "" && !planned.Origin.Found()
 	cannotWait := s.About().Irreversible && c.abandonsPods(id)
 	_, isAddon := s.(addons.Addon)
-	mayRepairOthers := isAddon && len(baseline.StoredOn(c.Seen)) > 0 // it also reaches the hosts at which an earlier run has stopped
+	mayRepairOthers := isAddon && c.corrects // it also reaches the hosts at which an earlier run has stopped
 	isRepair := mayRepairOthers || (!s.About().Drains && c.rejoins(id, ob))
 	return !isNew && !cannotWait && !isRepair && ob.Have.Hosts[id].Up() && plan.Disrupts(s, ob.Have)
 }
@@ -206,11 +206,13 @@ func (m *comparison) resume(ctx context.Context) error {
 		}
 		m.disrupted = true
 		b, err := m.Load(ctx, c.Seen, id)
+		fileChanged := b != nil && b.File != m.Engine.Source.Digest
+		c.corrects = c.corrects || fileChanged
 		switch {
 		case err != nil:
 			return err
 		case b == nil:
-		case b.File != m.Engine.Source.Digest && !c.drainsRemainingNode():
+		case fileChanged && !c.drainsRemainingNode():
 			m.postponed = append(m.postponed, b)
 		default:
 			m.current = append(m.current, b)

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
@@ -35,9 +34,18 @@ func updatesProxy(have, want model.Cluster, name string) bool {
 
 // canReplaceProxy is the precondition of a trial.
 func (s Addon) canReplaceProxy(c model.Cluster) error {
-	for _, v := range []model.Component{model.Containerd, model.Kubelet, model.ControllerManager, model.Scheduler} {
-		if s.updatesProxy && s.Want.Runs(v) && !c.At(s.ID).Runs(v) {
+	if !s.updatesProxy {
+		return nil
+	}
+
+	for _, v := range []model.Component{model.Containerd, model.Kubelet} {
+		if s.Want.Runs(v) && !c.At(s.ID).Runs(v) {
 			return fmt.Errorf("its %s is not running yet", v)
+		}
+	}
+	for _, v := range []model.Component{model.ControllerManager, model.Scheduler} {
+		if !slices.ContainsFunc(c.Critical(), func(id model.HostID) bool { return c.At(id).Runs(v) }) {
+			return fmt.Errorf("no %s is known to be running yet", v)
 		}
 	}
 	return nil
@@ -50,13 +58,9 @@ func (s Addon) tryProxySettings(ctx context.Context, e remote.Env, c *kubeapi.Cl
 		return nil
 	}
 
-	pods, err := c.ProxyPods(ctx, string(s.ID))
-	if err != nil {
+	image, _, err := c.ProxyImage(ctx)
+	if err != nil || image != e.Goal.Base.ImageKubeProxy { // the settings may need the new image
 		return err
-	}
-	imageChanges := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return !runsImage(p, e.Goal.Base.ImageKubeProxy) })
-	if imageChanges { // the settings may need the new one
-		return nil
 	}
 
 	text, err := addon.ProxyConfig(run)
@@ -82,10 +86,6 @@ func (s Addon) tryProxySettings(ctx context.Context, e remote.Env, c *kubeapi.Cl
 		return err
 	}
 	return loadOrRevert(ctx, e, c, config)
-}
-
-func runsImage(p corev1.Pod, image string) bool {
-	return slices.ContainsFunc(p.Spec.Containers, func(c corev1.Container) bool { return c.Image == image })
 }
 
 func proxyWorks(ctx context.Context, e remote.Env, config kubeapi.ProxyConfig) bool {
