@@ -51,8 +51,7 @@ func PlanExtension(ctx context.Context, op apply.Operation, r CARequest) (*apply
 	}
 	p = op.Engine.PlanWith(ob, x.Rule)
 	pods := oldTrust{op.Engine, r.RestartPods}
-	podNotes := pods.planNotes(ctx, ob, slices.Contains(x.CAs, model.KubernetesCA), now)
-	evicts := r.RestartPods && len(podNotes) > 0
+	podNotes, evicts := pods.planNotes(ctx, ob, slices.Contains(x.CAs, model.KubernetesCA), now)
 	repairs := pending || ob.Have.ExpiredCA.Why != ""
 	if evicts && !repairs {
 		found, err := reviewPodRestart(ctx, op, ob)

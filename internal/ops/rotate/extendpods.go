@@ -31,27 +31,27 @@ const (
 )
 
 // planNotes tells what will happen to the pods. extends means that the plan extends the Kubernetes CA.
-func (o oldTrust) planNotes(ctx context.Context, ob *observe.Observation, extends bool, now time.Time) []string {
+func (o oldTrust) planNotes(ctx context.Context, ob *observe.Observation, extends bool, now time.Time) (notes []string, evicts bool) {
 	_, extended := ob.Shared.CA.ExpiryBeforeExtension()
 	switch {
 	case extends && !o.restart:
 		end, _ := pki.CAExpiry(ob.Shared.CA.Cert) // the keys have been parsed before
 		return []string{"no workload pod is restarted. Those that read the CA only at startup, such as kube-proxy and CoreDNS, " +
-			podsUntil(end, now) + "; they are listed at the end, and --restart-pods evicts them"}
+			podsUntil(end, now) + "; they are listed at the end, and --restart-pods evicts them"}, false
 	case !o.restart || !extends && !extended:
-		return nil
+		return nil, false
 	}
 	which := "all pods that have a controller and mount the Kubernetes CA, except those of Jobs"
 	if api := o.engine.AnyAPI(ctx, ob); api != nil {
 		if pods, err := api.CAReaders(ctx, ob.Shared.CA); err == nil {
 			pods = slices.DeleteFunc(pods, func(p kubeapi.CAReader) bool { return p.Owner == "" || p.Node == "" || !extends && !p.Old })
 			if len(pods) == 0 {
-				return nil
+				return nil, false
 			}
 			which = certs.PodNames(pods, mostPods)
 		}
 	}
-	return []string{"at the end, these pods are evicted, one of each workload at a time: " + which}
+	return []string{"at the end, these pods are evicted, one of each workload at a time: " + which}, true
 }
 
 // podsUntil says how long pods can use a CA certificate that expires at a given time.
