@@ -71,7 +71,6 @@ type Change struct {
 
 	unchecked []model.HostID // the hosts that have not passed the --check of an earlier apply
 	awaited   []model.HostID // the hosts with a baseline, which apply compares with even if the plan is empty
-	corrects  bool           // the cluster file has changed since such a baseline was taken
 }
 
 // Plan observes the cluster, and plans and checks the steps that make it match the cluster file.

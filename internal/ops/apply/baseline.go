@@ -117,7 +117,7 @@ func (c *Change) compared(ctx context.Context, change func() error) error {
 	if err := m.resume(ctx); err != nil {
 		return err
 	}
-	e.Gates = []*engine.Gate{{Applies: c.disrupts, Final: c.endsWayBack, Mark: m.take, Check: m.compare,
+	e.Gates = []*engine.Gate{{Applies: m.applies, Final: c.endsWayBack, Mark: m.take, Check: m.compare,
 		Waits: m.waits, CatchUp: m.catchUp, Unchecked: hostsOf(m.current)}}
 
 	err := change()
@@ -179,9 +179,7 @@ func (c *Change) disrupts(s plan.Step, ob *observe.Observation) bool {
 	planned := c.Seen.Have.Hosts[id]
 	isNew := planned.Up() && c.Seen.Facts[id].Marker == "" && !planned.Origin.Found()
 	cannotWait := s.About().Irreversible && c.abandonsPods(id)
-	_, isAddon := s.(addons.Addon)
-	mayRepairOthers := isAddon && c.corrects // it also reaches the hosts at which an earlier run has stopped
-	isRepair := mayRepairOthers || (!s.About().Drains && c.rejoins(id, ob))
+	isRepair := !s.About().Drains && c.rejoins(id, ob)
 	return !isNew && !cannotWait && !isRepair && ob.Have.Hosts[id].Up() && plan.Disrupts(s, ob.Have)
 }
 
@@ -206,19 +204,29 @@ func (m *comparison) resume(ctx context.Context) error {
 		}
 		m.disrupted = true
 		b, err := m.Load(ctx, c.Seen, id)
-		fileChanged := b != nil && b.File != m.Engine.Source.Digest
-		c.corrects = c.corrects || fileChanged
 		switch {
 		case err != nil:
 			return err
 		case b == nil:
-		case fileChanged && !c.drainsRemainingNode():
+		case m.fileChanged(b) && !c.drainsRemainingNode():
 			m.postponed = append(m.postponed, b)
 		default:
 			m.current = append(m.current, b)
 		}
 	}
 	return nil
+}
+
+func (m *comparison) fileChanged(since *baseline.Baseline) bool {
+	return since.File != m.Engine.Source.Digest
+}
+
+// applies selects the steps that wait for earlier baselines, and then get their own. While one of those is older than the cluster file,
+// an add-on does neither: it may be the repair, and its own baseline could hold back another repair.
+func (m *comparison) applies(s plan.Step, ob *observe.Observation) bool {
+	_, isAddon := s.(addons.Addon)
+	mayRepair := isAddon && slices.ContainsFunc(slices.Concat(m.current, m.postponed), m.fileChanged)
+	return !mayRepair && m.change.disrupts(s, ob)
 }
 
 func (m *comparison) take(ctx context.Context, ob *observe.Observation, ids []model.HostID) error {
@@ -273,12 +281,12 @@ func (m *comparison) holds(b *baseline.Baseline, s plan.Step, ob *observe.Observ
 	case len(ob.Have.Serving()) == 0 || ob.ForQueries() == nil:
 		return false
 	case outOfReach(ob, b):
-		return m.change.disrupts(s, ob) && isWorker(a.Host) && slices.ContainsFunc(b.Hosts, isWorker)
+		return m.applies(s, ob) && isWorker(a.Host) && slices.ContainsFunc(b.Hosts, isWorker)
 	case m.change.endsWayBack(s) && (m.change.purpose == Rotating || slices.Contains(b.Hosts, a.Host)):
 		return true
 	}
 
-	spreads := m.change.disrupts(s, ob) && !slices.Contains(b.Changed, a.Host)
+	spreads := m.applies(s, ob) && !slices.Contains(b.Changed, a.Host)
 	degraded := slices.ContainsFunc(ob.Have.Critical(), func(id model.HostID) bool { return !ob.Have.Hosts[id].Up() })
 	mayMakeRoom := !slices.ContainsFunc(b.Hosts, stays) && stays(a.Host) && !a.Drains // a restart after a removal
 	return spreads && !degraded && !mayMakeRoom

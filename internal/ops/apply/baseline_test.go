@@ -6,16 +6,19 @@ import (
 	"quorate.dev/quorate/internal/check/baseline"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki/pkitest"
+	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/step/addons"
 	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/reconcile/step/membership"
 	"quorate.dev/quorate/internal/reconcile/step/nodes"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
+	"quorate.dev/quorate/internal/render/addon"
 )
 
 // removal is a change that removes cp4, cp5, w3 and w4.
@@ -57,6 +60,35 @@ func TestStepsThatWaitForAPostponedBaseline(t *testing.T) {
 
 		if got := m.waits(tc.step, c.Seen); got != tc.waits {
 			t.Errorf("%s: waits: %t", name, got)
+		}
+	}
+}
+
+func TestOnlyAChangedFileLetsKubeProxyGoFirst(t *testing.T) {
+	c := removal(t)
+	have, want := c.Seen.Have, c.Seen.Goal.Want
+	have.Addons = map[string]model.Known[model.Installed]{addon.AddonKubeProxy: model.Valid("old")}
+	want.Addons = map[string]model.Known[model.Installed]{addon.AddonKubeProxy: model.Valid("new")}
+	update := addons.Rule(have, want)[0]
+
+	checker := &baseline.Checker{Engine: &engine.Engine{}}
+	same := []*baseline.Baseline{{Hosts: []model.HostID{"w1"}}}
+	edited := []*baseline.Baseline{{Hosts: []model.HostID{"w1"}, File: "earlier"}}
+
+	for name, tc := range map[string]struct {
+		current, postponed []*baseline.Baseline
+		compared, waits    bool
+	}{
+		"no earlier run":          {compared: true},
+		"the same file":           {current: same, compared: true},
+		"a host that is back":     {postponed: same, compared: true, waits: true},
+		"a correction":            {postponed: edited},
+		"a correction and drains": {current: edited},
+	} {
+		m := comparison{Checker: checker, change: c, current: tc.current, postponed: tc.postponed}
+
+		if compared, waits := m.applies(update, c.Seen), m.waits(update, c.Seen); compared != tc.compared || waits != tc.waits {
+			t.Errorf("%s: compared: %t, waits: %t", name, compared, waits)
 		}
 	}
 }
