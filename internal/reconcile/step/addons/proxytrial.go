@@ -6,18 +6,25 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/endpoint"
 	"quorate.dev/quorate/internal/render/addon"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 // onTrial is a digest that matches no cluster file, so that the next apply rewrites the ConfigMap even if the change was taken back.
 const onTrial = "trial"
+
+// proxyGrace is how long a trial waits for kube-proxy to work with its current settings. An earlier step may have just restarted it.
+const proxyGrace = 30 * time.Second
 
 // rollsOutProxy reports whether the step restarts the existing kube-proxy pods. If they are to use a different server, RestartProxy does.
 func (s Addon) rollsOutProxy(e remote.Env) bool {
@@ -59,7 +66,9 @@ func (s Addon) tryProxySettings(ctx context.Context, e remote.Env, c *kubeapi.Cl
 	}
 
 	image, _, err := c.ProxyImage(ctx)
-	if err != nil || image != e.Goal.Base.ImageKubeProxy { // the settings may need the new image
+	version := service.ImageVersion(image)
+	upgrades := version != "" && version != service.ImageVersion(e.Goal.Base.ImageKubeProxy)
+	if err != nil || image == "" || upgrades { // the settings may need the new version
 		return err
 	}
 
@@ -73,8 +82,14 @@ func (s Addon) tryProxySettings(ctx context.Context, e remote.Env, c *kubeapi.Cl
 		return nil
 	case err != nil || text == config.Working():
 		return err
-	case len(config.Pending) == 0 && !proxyWorks(ctx, e, config):
-		e.Say("warning: kube-proxy on %s was not seen to work, so its new settings go to all nodes without a trial", s.ID)
+	}
+
+	why, err := whyNoTrial(ctx, e, c, config)
+	if err != nil {
+		return err
+	}
+	if why != "" {
+		e.Say("warning: kube-proxy's new settings go to all nodes without a trial on %s: %s", s.ID, why)
 		return nil
 	}
 
@@ -88,7 +103,33 @@ func (s Addon) tryProxySettings(ctx context.Context, e remote.Env, c *kubeapi.Cl
 	return loadOrRevert(ctx, e, c, config)
 }
 
+// whyNoTrial returns what could make good settings fail their trial, or "".
+func whyNoTrial(ctx context.Context, e remote.Env, c *kubeapi.Client, config kubeapi.ProxyConfig) (string, error) {
+	image, unproven, err := c.ProxyImage(ctx)
+	if err != nil {
+		return "", err
+	}
+	pods, err := c.ProxyPods(ctx, string(e.ID()))
+	if err != nil {
+		return "", err
+	}
+
+	hasOtherImage := func(p corev1.Pod) bool { return p.Spec.Containers[0].Image != image }
+	switch wanted := e.Goal.Base.ImageKubeProxy; {
+	case image != wanted:
+		return fmt.Sprintf("the DaemonSet has the image %s, and they may need %s", image, wanted), nil
+	case len(config.Pending) > 0: // an interrupted trial may have stopped kube-proxy
+		return "", nil
+	case unproven && slices.ContainsFunc(pods, hasOtherImage):
+		return fmt.Sprintf("a rollout is unfinished, and the pod there does not have the image %s", image), nil
+	case !proxyWorks(ctx, e, config):
+		return "kube-proxy was not seen to work there with the current ones", ctx.Err()
+	}
+	return "", nil
+}
+
 func proxyWorks(ctx context.Context, e remote.Env, config kubeapi.ProxyConfig) bool {
 	var current proxyConfig
-	return yaml.Unmarshal([]byte(config.Text), &current) == nil && proxySynced(ctx, e, current) == nil
+	synced := func(ctx context.Context) error { return proxySynced(ctx, e, current) }
+	return yaml.Unmarshal([]byte(config.Text), &current) == nil && wait.Until(ctx, proxyGrace, synced) == nil
 }
