@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
@@ -84,9 +83,9 @@ func (s Addon) tryProxySettings(ctx context.Context, e remote.Env, c *kubeapi.Cl
 		return err
 	}
 
-	why, err := whyNoTrial(ctx, e, c, config)
-	if err != nil {
-		return err
+	why := whyNoTrial(ctx, e, image, config)
+	if ctx.Err() != nil {
+		return ctx.Err()
 	}
 	if why != "" {
 		e.Say("warning: kube-proxy's new settings go to all nodes without a trial on %s: %s", s.ID, why)
@@ -103,29 +102,18 @@ func (s Addon) tryProxySettings(ctx context.Context, e remote.Env, c *kubeapi.Cl
 	return loadOrRevert(ctx, e, c, config)
 }
 
-// whyNoTrial returns what could make good settings fail their trial, or "".
-func whyNoTrial(ctx context.Context, e remote.Env, c *kubeapi.Client, config kubeapi.ProxyConfig) (string, error) {
-	image, unproven, err := c.ProxyImage(ctx)
-	if err != nil {
-		return "", err
-	}
-	pods, err := c.ProxyPods(ctx, string(e.ID()))
-	if err != nil {
-		return "", err
+// whyNoTrial returns what could make good settings fail their trial, or "". An unfinished rollout is no reason, because any node that
+// is down can cause one.
+func whyNoTrial(ctx context.Context, e remote.Env, image string, config kubeapi.ProxyConfig) string {
+	if wanted := e.Goal.Base.ImageKubeProxy; image != wanted {
+		return fmt.Sprintf("the DaemonSet has the image %s, and they may need %s", image, wanted)
 	}
 
-	hasOtherImage := func(p corev1.Pod) bool { return p.Spec.Containers[0].Image != image }
-	switch wanted := e.Goal.Base.ImageKubeProxy; {
-	case image != wanted:
-		return fmt.Sprintf("the DaemonSet has the image %s, and they may need %s", image, wanted), nil
-	case len(config.Pending) > 0: // an interrupted trial may have stopped kube-proxy
-		return "", nil
-	case unproven && slices.ContainsFunc(pods, hasOtherImage):
-		return fmt.Sprintf("a rollout is unfinished, and the pod there does not have the image %s", image), nil
-	case !proxyWorks(ctx, e, config):
-		return "kube-proxy was not seen to work there with the current ones", ctx.Err()
+	resumes := len(config.Pending) > 0 // that trial may have stopped kube-proxy
+	if !resumes && !proxyWorks(ctx, e, config) {
+		return "kube-proxy was not seen to work there with the current ones"
 	}
-	return "", nil
+	return ""
 }
 
 func proxyWorks(ctx context.Context, e remote.Env, config kubeapi.ProxyConfig) bool {
