@@ -29,6 +29,7 @@ type Baseline struct {
 	Hosts   []model.HostID `json:"hosts"`
 	Changed []model.HostID `json:"changed"` // Hosts, and those of the run's earlier stages
 	File    string         `json:"file"`    // the digest of the cluster file
+	Edited  bool           `json:"edited"`  // a later run has used a different file
 	Leaving []model.HostID `json:"leaving"` // the hosts whose Node is being removed
 
 	Working   map[string][]string `json:"working"` // names, by the probe that reported them

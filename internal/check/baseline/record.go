@@ -30,6 +30,25 @@ func (c *Checker) Store(ctx context.Context, ob *observe.Observation, b *Baselin
 	})
 }
 
+// NoteEdit marks the stored baselines of a different cluster file than this run's, so that going back to theirs is a correction too.
+func (c *Checker) NoteEdit(ctx context.Context, ob *observe.Observation) {
+	c.onEach(ctx, ob, StoredOn(ob), "note this run's cluster file in "+c.Path, func(ctx context.Context, h host.Host) error {
+		text, err := h.ReadFile(ctx, c.Path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+
+		var b Baseline
+		usable := json.Unmarshal(text, &b) == nil // Load reports damage
+		if !usable || b.Edited || b.File == c.Engine.Source.Digest {
+			return nil
+		}
+
+		b.Edited = true
+		return writeRecord(ctx, h, c.Path, &b)
+	})
+}
+
 func writeRecord(ctx context.Context, h host.Host, path string, record any) error {
 	text, err := json.Marshal(record)
 	if err != nil {

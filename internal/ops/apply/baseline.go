@@ -110,6 +110,7 @@ func (c *Change) compared(ctx context.Context, change func() error) error {
 	if c.recovers() { // they describe the cluster before its loss
 		m.Remove(ctx, c.Seen, baseline.StoredOn(c.Seen))
 	}
+	m.NoteEdit(ctx, c.Seen)
 	if c.repairs() {
 		return change()
 	}
@@ -218,7 +219,7 @@ func (m *comparison) resume(ctx context.Context) error {
 }
 
 func (m *comparison) fileChanged(since *baseline.Baseline) bool {
-	return since.File != m.Engine.Source.Digest
+	return since.Edited || since.File != m.Engine.Source.Digest
 }
 
 // applies selects the steps that wait for earlier baselines, and then get their own. While one of those is older than the cluster file,

@@ -5,6 +5,8 @@ import (
 
 	"quorate.dev/quorate/internal/check/baseline"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -19,6 +21,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 	"quorate.dev/quorate/internal/render/addon"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // removal is a change that removes cp4, cp5, w3 and w4.
@@ -89,6 +92,33 @@ func TestOnlyAChangedFileLetsKubeProxyGoFirst(t *testing.T) {
 
 		if compared, waits := m.applies(update, c.Seen), m.waits(update, c.Seen); compared != tc.compared || waits != tc.waits {
 			t.Errorf("%s: compared: %t, waits: %t", name, compared, waits)
+		}
+	}
+}
+
+func TestGoingBackToTheStoppedFileIsACorrection(t *testing.T) {
+	c := removal(t)
+	c.Seen.Facts["w1"] = inspect.Facts{Marker: "t", HasBaseline: true}
+	w1 := hosttest.New("w1")
+	w1.Put("/baseline.json", `{"hosts": ["w1"], "file": "stopped", "working": {"dns": ["dns"]}}`)
+	c.op.Engine = engine.New(nil, goal.Artifacts{}, map[model.HostID]host.Host{"w1": w1})
+
+	for i, next := range []struct {
+		file       string
+		correction bool
+	}{{"stopped", false}, {"stopped", false}, {"other", true}, {"stopped", true}} {
+		c.op.Engine.Source.Digest = next.file
+		m := comparison{Checker: c.Checker("/baseline.json"), change: c}
+
+		m.NoteEdit(t.Context(), c.Seen)
+		testenv.Check(t, m.resume(t.Context()))
+
+		loaded := m.current
+		if next.correction {
+			loaded = m.postponed
+		}
+		if len(loaded) != 1 || len(loaded[0].Working["dns"]) != 1 {
+			t.Errorf("run %d: current: %v, postponed: %v", i, m.current, m.postponed)
 		}
 	}
 }
