@@ -17,13 +17,17 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/remote"
 )
 
 // proxyTime is how long a kube-proxy pod may take to be replaced and to write its rules.
 const proxyTime = 3 * time.Minute
 
-var errProxyFailed = errors.New("kube-proxy failed")
+var (
+	errProxyFailed = errors.New("kube-proxy failed")
+	errNotQueried  = errors.New("could not run the query on the node")
+)
 
 //go:embed proxyleftovers.sh
 var proxyLeftovers string
@@ -109,8 +113,10 @@ func proxySynced(ctx context.Context, e remote.Env, want proxyConfig) error {
 	out, err := remote.Sh(ctx, e, "query kube-proxy", `curl -qgfsS --noproxy '*' -m 10 -w '\n' "$1/proxyMode" "$1/metrics"`,
 		"http://"+net.JoinHostPort(address, port))
 	switch mode, metrics, _ := strings.Cut(out, "\n"); {
-	case err != nil:
+	case errors.As(err, new(*host.ExitError)):
 		return err
+	case err != nil:
+		return fmt.Errorf("%w: %w", errNotQueried, err)
 	case mode == "" && want.Mode != "":
 		return errors.New("it has not reported its mode")
 	case want.Mode != "" && mode != want.Mode:

@@ -12,6 +12,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/endpoint"
@@ -83,9 +84,9 @@ func (s Addon) tryProxySettings(ctx context.Context, e remote.Env, c *kubeapi.Cl
 		return err
 	}
 
-	why := whyNoTrial(ctx, e, image, config)
-	if ctx.Err() != nil {
-		return ctx.Err()
+	why, err := whyNoTrial(ctx, e, image, config)
+	if err != nil {
+		return err
 	}
 	if why != "" {
 		e.Say("warning: kube-proxy's new settings go to all nodes without a trial on %s: %s", s.ID, why)
@@ -104,20 +105,30 @@ func (s Addon) tryProxySettings(ctx context.Context, e remote.Env, c *kubeapi.Cl
 
 // whyNoTrial returns what could make good settings fail their trial, or "". An unfinished rollout is no reason, because any node that
 // is down can cause one.
-func whyNoTrial(ctx context.Context, e remote.Env, image string, config kubeapi.ProxyConfig) string {
+func whyNoTrial(ctx context.Context, e remote.Env, image string, config kubeapi.ProxyConfig) (string, error) {
 	if wanted := e.Goal.Base.ImageKubeProxy; image != wanted {
-		return fmt.Sprintf("the DaemonSet has the image %s, and they may need %s", image, wanted)
+		return fmt.Sprintf("the DaemonSet has the image %s, and they may need %s", image, wanted), nil
+	}
+	if len(config.Pending) > 0 { // an earlier trial may have stopped kube-proxy
+		return "", nil
 	}
 
-	resumes := len(config.Pending) > 0 // that trial may have stopped kube-proxy
-	if !resumes && !proxyWorks(ctx, e, config) {
-		return "kube-proxy was not seen to work there with the current ones"
+	err := awaitCurrentProxy(ctx, e, config)
+	if err == nil || errors.Is(err, errNotQueried) {
+		return "", err
 	}
-	return ""
+	return "kube-proxy could not be verified there with the current ones: " + host.Reason(err, string(e.ID())), nil
 }
 
-func proxyWorks(ctx context.Context, e remote.Env, config kubeapi.ProxyConfig) bool {
+func awaitCurrentProxy(ctx context.Context, e remote.Env, config kubeapi.ProxyConfig) error {
 	var current proxyConfig
+	if err := yaml.Unmarshal([]byte(config.Text), &current); err != nil {
+		return fmt.Errorf("read its configuration: %w", err)
+	}
+
 	synced := func(ctx context.Context) error { return proxySynced(ctx, e, current) }
-	return yaml.Unmarshal([]byte(config.Text), &current) == nil && wait.Until(ctx, proxyGrace, synced) == nil
+	if wait.Until(ctx, proxyGrace, synced) == nil {
+		return nil
+	}
+	return synced(ctx) // the timeout may have cut the last query short
 }
