@@ -19,6 +19,11 @@ func (l Layout) Script(text string) string {
 			b.WriteString(v.name + "='" + v.value + "'\n")
 		}
 	}
+	for _, list := range l.ownFiles() { // made of the paths that Validate checks
+		if strings.Contains(text, list.name) {
+			b.WriteString(list.name + "='" + strings.Join(list.paths, " ") + "'\n")
+		}
+	}
 	return b.String() + text
 }
 
@@ -30,7 +35,7 @@ func (l Layout) vars() []variable {
 		{"AT_CONFIG", l.Own.Config}, {"AT_MARKER", l.Own.Marker}, {"AT_RUNTIME", l.Own.Runtime}, {"AT_SUPERSEDED", l.Own.Superseded},
 		{"AT_BOOTSTRAPPED", l.Own.Bootstrapped}, {"AT_FENCE", l.Own.Fence}, {"AT_UNFENCED", l.Own.Unfenced}, {"AT_RECOVERY", l.Own.Recovery},
 		{"AT_FENCE_UNIT", l.Own.FenceUnit}, {"AT_ROLL_RECORD", l.Own.Roll}, {"AT_ROLLS", l.Own.Rolls},
-		{"AT_BASELINE", l.Own.Baseline()}, {"AT_RECORDS", strings.Join(l.Own.records(), " ")},
+		{"AT_BASELINE", l.Own.Baseline()}, {"AT_FAULTS", l.Own.faults()}, {"AT_FAULT_OUTPUT", l.Own.faultOutput()},
 		{"AT_STOPPED", l.Own.Stopped}, {"AT_BROUGHT", l.Own.Brought}, {"AT_TOOLS", l.Own.Tools}, {"AT_ID", l.Own.ID},
 		{"AT_PROGRAMS", l.Own.BinDir}, {"AT_VERSIONS", l.Own.Versions}, {"AT_MOVE", l.Own.Move}, {"AT_REDIRECT", l.Own.Redirect},
 		{"AT_STATE", l.Own.State}, {"AT_KEPT", l.Own.Kept}, {"AT_SNAPSHOTS", l.Own.Snapshots}, {"AT_RESTORE", l.Own.Restore},
@@ -120,8 +125,6 @@ func (l Layout) Validate() error {
 		switch v.name {
 		case "AT_FOREIGN":
 			values = l.Foreign
-		case "AT_RECORDS":
-			values = l.Own.records()
 		case "AT_PACKAGE_LOCKS":
 			values = l.PackageLocks
 		case "AT_CNI_OTHERS":

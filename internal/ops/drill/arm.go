@@ -102,7 +102,7 @@ func (r *Runner) hold(ctx context.Context, setup *Setup, f Fault, made func()) e
 	}
 	made()
 	for wait.Sleep(ctx, beat) {
-		_, err := r.sh(ctx, f.Host, "hold the fault", `echo >"$AT_RUN/drill/$1/alive"`, id)
+		_, err := r.sh(ctx, f.Host, "hold the fault", `echo >"$AT_FAULTS/$1/alive"`, id)
 		if err != nil && ctx.Err() == nil {
 			return err
 		}

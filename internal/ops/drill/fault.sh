@@ -120,6 +120,6 @@ undo)
 	esac
 	# Adopted units may not restart automatically, or may have stopped along with a unit that they require.
 	[ -z "$UNITS" ] || { systemctl reset-failed $UNITS || true; systemctl start --no-block $UNITS; }
-	[ -e made ] || [ ! -s said ] || cp said $AT_RUN/drill.said
+	[ -e made ] || [ ! -s said ] || cp said $AT_FAULT_OUTPUT
 	rm -rf "$PWD" ;;
 esac

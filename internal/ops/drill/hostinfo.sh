@@ -5,7 +5,7 @@ echo "boot=$(cat /proc/sys/kernel/random/boot_id)"; echo "name=$(uname -n)"; ech
 sed -n 's/^some .*total=\(.*\)/waited=\1us/p' /proc/pressure/cpu 2>/dev/null || true
 systemctl show -p InactiveExitTimestampMonotonic -p ActiveEnterTimestampMonotonic $UNIT_API_SERVER |
 	awk -F= '{at[$1] = $2} END {printf "started=%.0fus\n", at["ActiveEnterTimestampMonotonic"] - at["InactiveExitTimestampMonotonic"]}'
-for f in $AT_RUN/drill/*; do [ ! -e "$f" ] || echo left=yes; done
+for f in $AT_FAULTS/*; do [ ! -e "$f" ] || echo left=yes; done
 while [ $# -gt 1 ]; do
 	cat "/proc/$2/environ" "/proc/$2/cmdline" 2>/dev/null | tr '\0' ' ' | sed 's/ETCD_ELECTION_TIMEOUT/--election-timeout/' |
 		grep -oE -e '--(election-timeout|node-monitor-[a-z-]*|leader-elect-[a-z-]*|etcd-readycheck-timeout)[= ][0-9][0-9a-z.]*' \

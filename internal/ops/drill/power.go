@@ -45,7 +45,7 @@ func (r *Runner) powerOn(ctx context.Context, id, marked model.HostID) error {
 	if out, err := r.powerCommand(ctx, id, power.On).CombinedOutput(); err != nil {
 		return fmt.Errorf("spec.drills.power.on failed for %s (%w): %s", id, err, bytes.TrimSpace(out))
 	}
-	_, err := r.sh(ctx, marked, "remove a marker file", `rm -f "$AT_RUN/drill/$1"`, string(id))
+	_, err := r.sh(ctx, marked, "remove a marker file", `rm -f "$AT_FAULTS/$1"`, string(id))
 	return err
 }
 
@@ -54,7 +54,7 @@ func (r *Runner) markOff(ctx context.Context, id, marked model.HostID) error {
 	if err := r.powerOn(ctx, id, marked); err != nil {
 		return fmt.Errorf("%w; it was not powered off", err)
 	}
-	_, err := r.sh(ctx, marked, "write a marker file", `umask 077; mkdir -p $AT_RUN/drill && : >"$AT_RUN/drill/$1"`, string(id))
+	_, err := r.sh(ctx, marked, "write a marker file", `umask 077; mkdir -p $AT_FAULTS && : >"$AT_FAULTS/$1"`, string(id))
 	return err
 }
 

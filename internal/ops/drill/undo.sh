@@ -1,5 +1,5 @@
 # Undoes and lists all faults on a host. It keeps the marker files for powered-off hosts.
-for d in $AT_RUN/drill/*; do
+for d in $AT_FAULTS/*; do
 	[ -e "$d" ] || continue
 	if [ -f "$d" ]; then echo "off ${d##*/}"; continue; fi
 	sed -n "s/^ACTION='\(.*\)'/undid \1/p" "$d/fault" 2>/dev/null

@@ -25,8 +25,6 @@ import (
 )
 
 var (
-	//go:embed own.sh
-	ownScript string
 	//go:embed survey.sh
 	surveyScript string
 	//go:embed remove.sh
@@ -93,7 +91,7 @@ func (p *Plan) run(ctx context.Context, on []host.Host, what, script string) ([]
 	host.Each(on, func(i int, h host.Host) {
 		ctx, cancel := host.WithLimit(ctx, scriptTime)
 		defer cancel()
-		out[i], errs[i] = host.Output(ctx, h, host.Script{What: what, Text: p.layout.Script(ownScript + script), Args: []string{goal.HostsPath}})
+		out[i], errs[i] = host.Output(ctx, h, host.Script{What: what, Text: p.layout.Script(script), Args: []string{goal.HostsPath}})
 	})
 	return out, errors.Join(errs...)
 }

@@ -32,8 +32,8 @@ func newSandbox(t *testing.T, files map[string]string) sandbox {
 	return sandbox(root)
 }
 
-func (s sandbox) run(t *testing.T, script string) string {
-	root, text := string(s), ownScript+script
+func (s sandbox) run(t *testing.T, text string) string {
+	root := string(s)
 	variables := strings.NewReplacer("'/", "'"+root+"/", " /", " "+root+"/").Replace(strings.TrimSuffix(at.Script(text), text))
 	out := testenv.Output(t, exec.Command("sh", "-c", "PATH="+root+"/bin:$PATH\n"+variables+text, "sh", root+"/hosts"))
 	return strings.ReplaceAll(string(out), root, "")
@@ -50,7 +50,7 @@ func TestRemovesOnlyItsOwn(t *testing.T) {
 	files := map[string]string{own.Marker: "prod", own.Store + "/sha256/1/quorate": "", own.Keep.Timer: "", own.Keep.Credentials: "",
 		own.Keep.Service: "X-Quorate=prod\nExecStart=ROOT" + own.Keep.Binary, "/hosts": "# BEGIN quorate\n192.0.2.1 api\n# END quorate\n"}
 	stay := []string{own.Snapshots + "/1.db", own.Keep.History + "/1", own.Kept + "/1/ca.key", own.Config + "/cluster.yaml",
-		own.BinDir + "/backups/1", at.PKI.Encryption, at.UnitPath(model.Kubelet)}
+		own.BinDir + "/backups/1", at.PKI.Encryption, at.UnitPath(model.Kubelet), own.Run + "/drill/1/fault"}
 	for _, name := range stay {
 		files[name] = ""
 	}
@@ -91,5 +91,5 @@ func TestTheOnlyBindingForRenewalsStays(t *testing.T) {
 }
 
 func TestShellcheck(t *testing.T) {
-	shelltest.Check(t, at.Script(ownScript+surveyScript), at.Script(ownScript+timer.Script+removeScript))
+	shelltest.Check(t, at.Script(surveyScript), at.Script(timer.Script+removeScript))
 }

@@ -1,10 +1,10 @@
-# Lists what quorate has added to a host, and what depends on it, as lines "KIND WHAT". It changes nothing. Needs own.sh.
-for f in $AT_KEEP_TIMER $AT_KEEP_SERVICE $AT_HISTORY_UNIT $AT_KEEP_PROGRAM $AT_KEEP_CONFIG $AT_KEEP_CREDENTIALS $AT_BACKUP_CREDENTIALS \
-	$own $AT_MARKER; do
+# Lists what quorate has added to a host, and what depends on it, as lines "KIND WHAT". It changes nothing. $1: the hosts file.
+hosts=$1
+for f in $AT_OWN_TIMER $AT_OWN_REMOVED $AT_MARKER; do
 	[ ! -e "$f" ] || echo "remove $f"
 done
 ! grep -qs '^# BEGIN quorate' "$hosts" || echo "remove its two comments in $hosts (the entries between them stay)"
-for f in $AT_SNAPSHOTS $AT_HISTORY_DIR $AT_KEPT $AT_STATE/recipes $AT_RESTORE $AT_ENCRYPTION $AT_MODULES $AT_SYSCTLS $AT_SYSCTLS_LAST; do
+for f in $AT_OWN_KEPT; do
 	[ ! -e "$f" ] || echo "keep $f"
 done
 sed -n 's/^dpkg-divert .* --remove //p' "$AT_STATE/recipes/containerd-2/go-back" 2>/dev/null | while IFS= read -r f; do
@@ -20,11 +20,11 @@ for f in "$AT_UNITS"/*.service; do
 	*) ! grep -qs '^X-Quorate=' "$f" || echo "unit $f" ;;
 	esac
 done
-for f in $AT_RECOVERY $AT_FENCE_UNIT $AT_REDIRECT; do [ ! -s "$f" ] || echo "unfinished $f"; done
+for f in $AT_OWN_UNFINISHED; do [ ! -s "$f" ] || echo "unfinished $f"; done
 for f in "$AT_STOPPED"/*.yaml; do [ ! -e "$f" ] || [ -e "$AT_MANIFESTS/${f##*/}" ] || echo "unfinished $f"; done
 
 set --
-for f in $own $AT_KEEP_PROGRAM; do set -- "$@" -e "$f"; done
+for f in $AT_OWN_REMOVED $AT_KEEP_PROGRAM; do set -- "$@" -e "$f"; done
 grep -RlsIFw "$@" "$AT_UNITS"/*.service "$AT_UNITS"/*.d "$AT_MANIFESTS" "$AT_CNI_CONF" "$AT_CONTAINERD_CONFIG" "$AT_KUBELET_CONFIG" \
 	"$AT_KUBELET_FLAGS" | while IFS= read -r f; do grep -qs '^X-Quorate=' "$f" || echo "reference $f"; done
 for d in $AT_COMMANDS $AT_OPT_COMMANDS $AT_CNI_OTHERS /usr/local/sbin /usr/bin /usr/sbin; do

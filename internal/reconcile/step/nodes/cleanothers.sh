@@ -4,12 +4,9 @@
 back_up_others() {
 	for d; do
 		for f in "$d"/* "$d"/.[!.]*; do
-			case " $AT_RECORDS " in *" $f "*) continue ;; esac
+			case " $AT_OWN_NO_BACKUP " in *" $f "*) continue ;; esac
 			case $f in
-			"$AT_MARKER" | "$AT_RECOVERY" | "$AT_NAMES" | "$d"/.quorate-*) ;;
-			"$AT_BALANCER_CONFIG" | "${AT_FRONT_DOOR_CONFIG%/*}" | "${AT_HAPROXY_CONFIG%/*}" | "${AT_KEEPALIVED_CONFIG%/*}") ;;
-			"$AT_KEEP_CREDENTIALS" | "$AT_BACKUP_CREDENTIALS" | "$AT_BACKUP_CLUSTER_FILE" | "$AT_ROUTES" | "$AT_TUNNELS" | "$AT_MASQUERADE") ;;
-			"$AT_BIN" | "$AT_CNI_BIN" | "$AT_VERSIONS" | "$AT_TOOLS" | "$AT_KEEP_PROGRAM") ;;
+			"$d"/.quorate-*) ;;
 			*) back_up "$f" ;;
 			esac
 		done

@@ -5,7 +5,7 @@ remove_timer() {
 	systemctl stop "${AT_KEEP_SERVICE##*/}" 2>/dev/null || true
 	systemctl reset-failed "${AT_KEEP_SERVICE##*/}" 2>/dev/null || true
 	remove_extras
-	rm -f $AT_KEEP_TIMER $AT_KEEP_SERVICE $AT_KEEP_PROGRAM $AT_KEEP_REPORT $AT_KEEP_METRICS $AT_BACKUP_UPLOADS $AT_KEEP_CONFIG
+	rm -f $AT_OWN_TIMER
 	rmdir "${AT_KEEP_METRICS%/*}" 2>/dev/null || true
 	systemctl daemon-reload
 }
