@@ -82,6 +82,10 @@ func (t *target) open(cmd *cobra.Command, get artifactLoader) (*session, error) 
 	if s.arts, err = get(cmd, t, file); err != nil {
 		return nil, err
 	}
+	source.Inputs, err = revision.InputsDigest(file, s.arts.Manifest, s.arts.Patches)
+	if err != nil {
+		return nil, err
+	}
 	previous := previousAddresses(file, s.origin.File)
 	for _, h := range file.Spec.Hosts {
 		config := t.config(cmd, file, h)

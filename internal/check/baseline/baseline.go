@@ -28,7 +28,7 @@ import (
 type Baseline struct {
 	Hosts   []model.HostID `json:"hosts"`
 	Changed []model.HostID `json:"changed"` // Hosts, and those of the run's earlier stages
-	File    string         `json:"file"`    // the digest of the cluster file
+	File    string         `json:"file"`    // see revision.InputsDigest
 	Edited  bool           `json:"edited"`  // a later run has used a different file
 	Leaving []model.HostID `json:"leaving"` // the hosts whose Node is being removed
 
@@ -129,7 +129,7 @@ func (c *Checker) TakeWithPods(ctx context.Context, ob *observe.Observation, ids
 
 func (c *Checker) begin(ob *observe.Observation, ids []model.HostID) *Baseline {
 	c.changed = lists.Add(c.changed, ids...)
-	return &Baseline{Hosts: ids, Changed: slices.Clone(c.changed), File: c.Engine.Source.Digest, Working: map[string][]string{},
+	return &Baseline{Hosts: ids, Changed: slices.Clone(c.changed), File: c.Engine.Source.Inputs, Working: map[string][]string{},
 		Leaving: lists.Where(ob.Have.IDs(), func(id model.HostID) bool { return Leaves(ob, id) })}
 }
 

@@ -40,7 +40,7 @@ func (c *Checker) NoteEdit(ctx context.Context, ob *observe.Observation) {
 
 		var b Baseline
 		usable := json.Unmarshal(text, &b) == nil // Load reports damage
-		if !usable || b.Edited || b.File == c.Engine.Source.Digest {
+		if !usable || b.Edited || b.File == c.Engine.Source.Inputs {
 			return nil
 		}
 
@@ -90,6 +90,24 @@ func (c *Checker) Load(ctx context.Context, ob *observe.Observation, id model.Ho
 	}
 	c.changed = lists.Add(c.changed, b.Changed...)
 	return &b, nil
+}
+
+// LoadAll returns the baselines of some hosts, one for each batch. A host may have been unreachable during NoteEdit, so any copy counts.
+func (c *Checker) LoadAll(ctx context.Context, ob *observe.Observation, ids []model.HostID) (all []*Baseline, err error) {
+	for _, id := range ids {
+		b, err := c.Load(ctx, ob, id)
+		batch := slices.IndexFunc(all, func(other *Baseline) bool { return slices.Contains(other.Hosts, id) })
+		switch {
+		case err != nil && batch < 0:
+			return nil, err
+		case b == nil:
+		case batch < 0:
+			all = append(all, b)
+		case b.Edited && b.File == all[batch].File:
+			all[batch].Edited = true
+		}
+	}
+	return all, nil
 }
 
 // onEach skips the hosts that are unreachable.

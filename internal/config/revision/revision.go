@@ -23,6 +23,7 @@ type Source struct {
 	Digest   string    `json:"digest"` // of the file as it will be stored once its versions are reached
 	Read     time.Time `json:"time"`
 	Modified time.Time `json:"-"` // zero if unknown
+	Inputs   string    `json:"-"` // see InputsDigest
 }
 
 // revision is one change to the stored file.

@@ -30,7 +30,7 @@ func hour(n int) time.Time { return time.Date(2026, 3, 1, n, 0, 0, 0, time.UTC) 
 func parse(text string, at time.Time) ([]byte, Source) {
 	who, words, _ := strings.Cut(text, ":")
 	user, machine, _ := strings.Cut(who, "@")
-	return file(words), Source{user, "pc" + machine, "/" + user, Digest(file(words)), at, at}
+	return file(words), Source{user, "pc" + machine, "/" + user, Digest(file(words)), at, at, ""}
 }
 
 // applied stores the files at 01:00, 02:00 and so on.

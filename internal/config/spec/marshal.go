@@ -41,6 +41,20 @@ func Redacted(c *Cluster) *Cluster {
 	return &out
 }
 
+// WithoutPaths is like Redacted, but does not say where the remaining local files are.
+func WithoutPaths(c *Cluster) *Cluster {
+	out := Redacted(c)
+	out.Spec.PatchesFolder = ""
+	if c.Spec.Network.cniIsFile() {
+		out.Spec.Network.CNI = ""
+	}
+	if vip := c.Spec.LoadBalancer.VIP; vip != nil {
+		out.Spec.LoadBalancer.VIP = new(*vip)
+		out.Spec.LoadBalancer.VIP.PasswordFile = baseName(vip.PasswordFile)
+	}
+	return out
+}
+
 // toNode is the reverse of decoder.value.
 func toNode(v reflect.Value) *yaml.Node {
 	scalar := func(tag, value string) *yaml.Node {

@@ -199,27 +199,22 @@ func (c *Change) rejoins(id model.HostID, ob *observe.Observation) bool {
 // that those runs changed, unless it would take more replicas down.
 func (m *comparison) resume(ctx context.Context) error {
 	c := m.change
-	for _, id := range c.uncompared() {
-		if slices.Contains(hostsOf(m.current, m.postponed), id) {
-			continue
-		}
-		m.disrupted = true
-		b, err := m.Load(ctx, c.Seen, id)
-		switch {
-		case err != nil:
-			return err
-		case b == nil:
-		case m.fileChanged(b) && !c.drainsRemainingNode():
+	ids := c.uncompared()
+	m.disrupted = len(ids) > 0
+
+	stored, err := m.LoadAll(ctx, c.Seen, ids)
+	for _, b := range stored {
+		if m.fileChanged(b) && !c.drainsRemainingNode() {
 			m.postponed = append(m.postponed, b)
-		default:
+		} else {
 			m.current = append(m.current, b)
 		}
 	}
-	return nil
+	return err
 }
 
 func (m *comparison) fileChanged(since *baseline.Baseline) bool {
-	return since.Edited || since.File != m.Engine.Source.Digest
+	return since.Edited || since.File != m.Engine.Source.Inputs
 }
 
 // applies selects the steps that wait for earlier baselines, and then get their own. While one of those is older than the cluster file,

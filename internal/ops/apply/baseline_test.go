@@ -1,6 +1,8 @@
 package apply
 
 import (
+	"context"
+	"errors"
 	"testing"
 
 	"quorate.dev/quorate/internal/check/baseline"
@@ -21,7 +23,6 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 	"quorate.dev/quorate/internal/render/addon"
-	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // removal is a change that removes cp4, cp5, w3 and w4.
@@ -98,27 +99,29 @@ func TestOnlyAChangedFileLetsKubeProxyGoFirst(t *testing.T) {
 
 func TestGoingBackToTheStoppedFileIsACorrection(t *testing.T) {
 	c := removal(t)
-	c.Seen.Facts["w1"] = inspect.Facts{Marker: "t", HasBaseline: true}
-	w1 := hosttest.New("w1")
-	w1.Put("/baseline.json", `{"hosts": ["w1"], "file": "stopped", "working": {"dns": ["dns"]}}`)
-	c.op.Engine = engine.New(nil, goal.Artifacts{}, map[model.HostID]host.Host{"w1": w1})
+	hosts := map[model.HostID]host.Host{}
+	for _, id := range []model.HostID{"w1", "w2"} {
+		h := hosttest.New(string(id))
+		h.Put(c.Seen.Goal.Layout.Own.Baseline(), `{"hosts": ["w1", "w2"], "file": "stopped"}`)
+		hosts[id] = h
+		c.Seen.Facts[id] = inspect.Facts{Marker: "t", HasBaseline: true}
+	}
+	c.op.Engine = engine.New(nil, goal.Artifacts{}, hosts)
 
 	for i, next := range []struct {
-		file       string
-		correction bool
-	}{{"stopped", false}, {"stopped", false}, {"other", true}, {"stopped", true}} {
-		c.op.Engine.Source.Digest = next.file
-		m := comparison{Checker: c.Checker("/baseline.json"), change: c}
+		file               string
+		w1Down, correction bool
+	}{{file: "stopped"}, {file: "stopped"}, {file: "other", w1Down: true, correction: true}, {file: "stopped", correction: true}} {
+		c.op.Engine.Source.Inputs = next.file
+		c.Seen.Have.Edit("w1", func(h *model.Host) { h.Reached = model.Is(!next.w1Down) })
 
-		m.NoteEdit(t.Context(), c.Seen)
-		testenv.Check(t, m.resume(t.Context()))
-
-		loaded := m.current
-		if next.correction {
-			loaded = m.postponed
+		err := c.compared(t.Context(), func() error { return context.Canceled })
+		if !errors.Is(err, context.Canceled) {
+			t.Fatal(err)
 		}
-		if len(loaded) != 1 || len(loaded[0].Working["dns"]) != 1 {
-			t.Errorf("run %d: current: %v, postponed: %v", i, m.current, m.postponed)
+
+		if waitsFirst := len(c.op.Engine.Gates[0].Unchecked) > 0; waitsFirst == next.correction {
+			t.Errorf("run %d: waits first: %t", i, waitsFirst)
 		}
 	}
 }
