@@ -19,6 +19,8 @@ type Config struct {
 	Keep         spec.Keep `json:"keep"`
 	// ApplyRenews is true if only apply renews certificates, and the timer just monitors them.
 	ApplyRenews bool `json:"applyRenews,omitempty"`
+	// PlainEtcd is true if etcd serves its clients without TLS.
+	PlainEtcd bool `json:"plainEtcd,omitempty"`
 	// Kubernetes is the cluster's version, which is recorded in backups.
 	Kubernetes string `json:"kubernetes,omitempty"`
 

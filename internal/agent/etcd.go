@@ -38,6 +38,11 @@ const (
 // connect returns a client for one member. It uses the cluster's keys if the host has them, and otherwise its own etcd client
 // certificate.
 func (r *round) connect(ctx context.Context, at string, options ...grpc.DialOption) (*etcd.Client, *tls.Config, error) {
+	if r.PlainEtcd {
+		c, err := etcd.Connect(ctx, host.Local(r.Host), nil, at, options...)
+		return c, nil, err
+	}
+
 	keys := r.shared
 	if !r.ControlPlane || keys.EtcdCA.Missing != "" {
 		var errs [3]error
@@ -88,7 +93,8 @@ func (r *round) members(ctx context.Context, list []etcd.Member, config *tls.Con
 	for _, listed := range list {
 		m := defrag.Member{Member: listed, Host: r.hostOf(listed), Err: errors.New("has not started")}
 		if len(m.ClientURLs) > 0 {
-			m.Client, m.Err = etcd.Connect(ctx, host.Local(r.Host), config, strings.TrimPrefix(m.ClientURLs[0], "https://"))
+			_, endpoint, _ := strings.Cut(m.ClientURLs[0], "://")
+			m.Client, m.Err = etcd.Connect(ctx, host.Local(r.Host), config, endpoint)
 		}
 		all = append(all, m)
 	}

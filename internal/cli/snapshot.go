@@ -73,6 +73,9 @@ them at rest, which kubeadm does not do by default. The keys give full access to
 			} else {
 				snap, err = g.SaveThere(ctx, at, keys)
 			}
+			if err == nil && !keys { // the archive of keys lists what it lacks
+				g.ReportV2(ctx, at)
+			}
 			return snap, err
 		})
 		if err != nil || f.json() {

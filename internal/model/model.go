@@ -172,6 +172,7 @@ type Host struct {
 	Origin           Origin      // who set it up; inferred from its name if it does not respond
 	Pinned           string      // why its versions cannot be changed; "" if they can
 	ImageSource      string      // for display in plans: where it first tries to pull its images from; "" if it does not pull
+	AnyRoute         bool        // quorate does not choose the route of its kubelet, so Via is only a prediction until that runs
 	KeepsPods        bool        // it is not drained for an upgrade
 	OldestKubelet    int         // the oldest minor version that its kubelet may keep for now; 0 if it must have the desired one
 	Unlisted         bool        // an unmanaged node or etcd member: no cluster file is known to have listed it

@@ -77,6 +77,10 @@ func (s Shared) Like(found []byte, of Another, now time.Time) (certPEM, keyPEM [
 	if err != nil {
 		return nil, nil, err
 	}
+	if bytes.Equal(tmpl.RawSubject, cert.RawSubject) { // without two different identifiers, OpenSSL takes it for self-signed
+		tmpl.AuthorityKeyId = cert.SubjectKeyId
+		tmpl.SubjectKeyId = []byte(rand.Text()[:20])
+	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, cert, key.Public(), caKey)
 	if err != nil {
 		return nil, nil, err

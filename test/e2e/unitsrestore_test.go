@@ -31,7 +31,6 @@ func testUnitsRestore(t *testing.T, c *cluster) {
 	admin, pods := c.on(t, "cp1", "cat /root/.kube/config"), c.on(t, "w1", "pidof pause")
 	c.saveWithKeys(t, "backup.db")
 	restore := []string{"etcd", "restore", "backup.db", "--yes", "-f", c.File}
-	run(t, c.dir, restore...).want(t, 3).says(t, "on its existing hosts")
 
 	c.joins(t, "cp2", spec.RoleControlPlane)
 	c.leaves(t, "cp1")

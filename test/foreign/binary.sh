@@ -6,6 +6,9 @@
 # With SHARED_PORT=yes, nginx is named kube-lb and has the API server's port on loopback, as kubeasz installs it.
 # With NODE_NAMES=address, each node is named after its address.
 # With SECOND_TOKEN_KEY=yes, the API server has a second --service-account-key-file, after the signer's.
+# With MASTER_KUBELET=yes, the control plane hosts are nodes too.
+# With SAME_SUBJECT=yes, the API server's certificate has the CA's subject, and no certificate names its issuer's key.
+# With ETCD_DEFAULTS=yes, the only etcd member has no flags.
 # Before 1.24, the workers run Docker, and the API server has no service account issuer.
 # It leaves DIR/admin.kubeconfig and the CA in DIR (default: a new folder, whose name it prints).
 set -euo pipefail
@@ -65,14 +68,16 @@ certificate() { # FILE CN O [SAN...]
 	openssl req -new -key "pki/$file-key.pem" -subj "/C=CN/ST=Shang Hai/L=ShangHai/O=$o/OU=System/CN=$cn" -out "pki/$file.csr"
 	printf '%s\n' 'keyUsage=critical,digitalSignature,keyEncipherment' 'extendedKeyUsage=serverAuth,clientAuth' 'basicConstraints=critical,CA:FALSE' \
 		'subjectKeyIdentifier=hash' 'authorityKeyIdentifier=keyid' ${san:+"subjectAltName=${san#,}"} >"pki/$file.ext"
+	[ "${SAME_SUBJECT:-no}" = no ] || sed -i 's/=keyid/=none/' "pki/$file.ext"
 	openssl x509 -req -in "pki/$file.csr" -CA pki/ca.pem -CAkey pki/ca-key.pem -CAcreateserial -days 3650 -sha256 -extfile "pki/$file.ext" \
 		-out "pki/$file.pem" 2>/dev/null
 }
 certificates() {
-	local addresses=() h
+	local addresses=() h ca=kubernetes-ca
+	[ "${SAME_SUBJECT:-no}" = no ] || ca=kubernetes
 	for h in "${masters[@]}"; do addresses+=("${IP[$h]}"); done
 	openssl genrsa -traditional -out pki/ca-key.pem 2048 2>/dev/null
-	openssl req -x509 -new -key pki/ca-key.pem -days 36500 -sha256 -subj "/C=CN/ST=Shang Hai/L=ShangHai/O=k8s/OU=System/CN=kubernetes-ca" \
+	openssl req -x509 -new -key pki/ca-key.pem -days 36500 -sha256 -subj "/C=CN/ST=Shang Hai/L=ShangHai/O=k8s/OU=System/CN=$ca" \
 		-addext keyUsage=critical,keyCertSign,cRLSign -out pki/ca.pem
 	certificate kubernetes kubernetes k8s 127.0.0.1 "${addresses[@]}" $KUBERNETES_IP kubernetes kubernetes.default kubernetes.default.svc \
 		kubernetes.default.svc.cluster kubernetes.default.svc.cluster.local k8s.example.org
@@ -334,6 +339,12 @@ master() {
 	etcd_unit "${IP[$h]}" | put "$h" $units/kube-etcd.service
 	apiserver_unit "${IP[$h]}" | put "$h" $units/kube-apiserver.service
 	! old || run "$h" sed -i -E '/--service-account-(issuer|signing)/d' $units/kube-apiserver.service
+	if [ "${ETCD_DEFAULTS:-no}" = yes ]; then
+		on "$h" <<-EOF
+		sed -i '/^ *--/d; /^ExecStart/s/ .*//' $units/kube-etcd.service
+		sed -i -E '/--etcd-[a-z]+file/d; s,(--etcd-servers=)[^ ]+,\1http://127.0.0.1:2379,' $units/kube-apiserver.service
+		EOF
+	fi
 	if [ "${SECOND_TOKEN_KEY:-no}" = yes ]; then
 		openssl rsa -in pki/proxy-client-key.pem -pubout 2>/dev/null | put "$h" $CERT/sa-old.pem
 		on "$h" <<<"sed -i 's,/sa\.pem,& --service-account-key-file $CERT/sa-old.pem,' $units/kube-apiserver.service"
@@ -475,6 +486,7 @@ each serve "${masters[@]}"
 kubectl create clusterrolebinding kube-apiserver:kubelet-apis --clusterrole=system:kubelet-api-admin --user kubernetes
 if [ ${#workers[@]} -gt 0 ]; then
 	images=$(at images-systemd.tar || at images-kubeadm.tar)
+	[ "${MASTER_KUBELET:-no}" = no ] || workers+=("${masters[@]}")
 	each worker "${workers[@]}"
 	timeout 120 sh -c "until \"$quorate\" lab exec $lab/${masters[0]} -- $BIN/kubectl get nodes | grep -w Ready >/dev/null; do sleep 1; done"
 fi

@@ -135,6 +135,8 @@ var checks = []struct {
 	{"host-port", manual((*Seen).hostPorts), ""},
 	{"hairpin", manual((*Seen).hairpins), ""},
 	{"kubeconfig", manual((*Seen).oldKubeconfig), ""},
+	{"etcd-clients", risks("etcd-clients"), ""},
+	{"worker-keys", risks("worker-keys"), ""},
 	{"roll", risks("roll"), ""},
 	{"timer", risks("timer"), "node-files clock disk"},
 	{"backup", risks("backup"), "node-files disk timer"},

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
 
 	"quorate.dev/quorate/internal/node/host"
 )
@@ -25,14 +26,15 @@ const callTimeout = 10 * time.Second
 type Client struct {
 	host     string
 	endpoint string
+	url      string
 	Etcd     *clientv3.Client
 	trouble  *connError
 }
 
 // Connect returns a client for the member at endpoint (host:port as seen from h), with pki.EtcdTLS or the caller's own
-// configuration. It connects on the first call, so that is where a failed member shows.
+// configuration, or without TLS if that is nil. It connects on the first call, so that is where a failed member shows.
 func Connect(ctx context.Context, h host.Dialer, config *tls.Config, endpoint string, options ...grpc.DialOption) (*Client, error) {
-	c := &Client{host: h.Name(), endpoint: endpoint, trouble: &connError{}}
+	c := &Client{host: h.Name(), endpoint: endpoint, url: "https://" + endpoint, trouble: &connError{}}
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
 		conn, err := h.Dial(ctx, "tcp", addr)
 		if err != nil {
@@ -41,9 +43,13 @@ func Connect(ctx context.Context, h host.Dialer, config *tls.Config, endpoint st
 		return conn, err
 	}
 	creds := recording{credentials.NewTLS(config.Clone()), c.trouble}
+	if config == nil {
+		c.url = "http://" + endpoint
+		creds.TransportCredentials = insecure.NewCredentials()
+	}
 	client, err := clientv3.New(clientv3.Config{
 		Context:   context.WithoutCancel(ctx), // Close ends it; each call has its own context
-		Endpoints: []string{"https://" + endpoint},
+		Endpoints: []string{c.url},
 		TLS:       config.Clone(),
 		DialOptions: append([]grpc.DialOption{
 			grpc.WithContextDialer(dial), grpc.WithTransportCredentials(creds),

@@ -42,7 +42,7 @@ func (s Status) IsLeader() bool { return s.Leader != 0 && s.Leader == s.ID }
 // Status queries the member's state. It needs no quorum.
 func (c *Client) Status(ctx context.Context) (s Status, err error) {
 	err = c.call(ctx, "read etcd status", func(ctx context.Context) error {
-		r, err := c.Etcd.Status(ctx, "https://"+c.endpoint)
+		r, err := c.Etcd.Status(ctx, c.url)
 		if err != nil {
 			return err
 		}
@@ -82,7 +82,7 @@ func (c *Client) Hash(ctx context.Context, revision int64) (h Hash, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout+TimeFor(s.DBSize))
 	defer cancel()
 	err = c.call(ctx, "hash etcd's data", func(ctx context.Context) error {
-		r, err := c.Etcd.HashKV(ctx, "https://"+c.endpoint, revision)
+		r, err := c.Etcd.HashKV(ctx, c.url, revision)
 		if err == nil {
 			h = Hash{r.Hash, r.CompactRevision}
 		}
@@ -161,7 +161,7 @@ func (c *Client) Compact(ctx context.Context) (revision int64, err error) {
 // Defragment returns the space of deleted entries to the file system. The member does not respond meanwhile, for about a second
 // per 100 MB, so never defragment two at once. It has no deadline other than the context's.
 func (c *Client) Defragment(ctx context.Context) error {
-	_, err := c.Etcd.Defragment(ctx, "https://"+c.endpoint)
+	_, err := c.Etcd.Defragment(ctx, c.url)
 	return c.explain("defragment", err)
 }
 

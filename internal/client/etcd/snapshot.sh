@@ -94,7 +94,9 @@ save() {
 	f=$1/$time.db n=1
 	while [ -e "$f" ]; do n=$((n + 1)) f=$1/$time-$n.db; done
 	trap 'rm -f -- "$f" "$f.part"' EXIT
-	if ! err=$(paced "$f.part" "$ctl" --endpoints="https://$at_etcd:$PORT_ETCD_CLIENT" --cacert="$AT_ETCD_CA_CERT" --cert="$AT_ETCD_CLIENT_CERT" --key="$AT_ETCD_CLIENT_KEY" snapshot save "$f" 2>&1 >/dev/null); then
+	tls="--cacert=$AT_ETCD_CA_CERT --cert=$AT_ETCD_CLIENT_CERT --key=$AT_ETCD_CLIENT_KEY"
+	[ $SCHEME_ETCD = https ] || tls=
+	if ! err=$(paced "$f.part" "$ctl" --endpoints="$SCHEME_ETCD://$at_etcd:$PORT_ETCD_CLIENT" $tls snapshot save "$f" 2>&1 >/dev/null); then
 		printf '%s\n' "$err" | grep -v '^{' | sed 's/^Error: //' | grep . >&2 || echo "etcdctl failed without an error message" >&2
 		exit 1
 	fi

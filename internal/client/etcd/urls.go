@@ -15,3 +15,8 @@ func HostOf(address string) string {
 	}
 	return address
 }
+
+// OnLoopback reports whether a URL can be reached only from its own host.
+func OnLoopback(url string) bool {
+	return HostOf(url) == "localhost" || net.ParseIP(HostOf(url)).IsLoopback()
+}

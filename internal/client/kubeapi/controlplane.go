@@ -3,6 +3,7 @@ package kubeapi
 import (
 	"context"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/util/retry"
@@ -99,4 +100,11 @@ func masterPatch(n corev1.Node, obsolete model.Master) map[string]any {
 	// Taints are replaced as a whole, so guard against concurrent changes.
 	return map[string]any{"metadata": map[string]any{"resourceVersion": n.ResourceVersion, "labels": labels},
 		"spec": map[string]any{"taints": taints}}
+}
+
+// RepelsPods reports whether someone has cordoned or tainted the node. The taints that reflect its conditions do not count.
+func (n NodeStatus) RepelsPods() bool {
+	return n.Cordoned || slices.ContainsFunc(n.Taints, func(t corev1.Taint) bool {
+		return t.Effect != corev1.TaintEffectPreferNoSchedule && !strings.HasPrefix(t.Key, "node.")
+	})
 }

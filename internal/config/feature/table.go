@@ -6,7 +6,6 @@ import "quorate.dev/quorate/internal/model"
 const (
 	Reset            Feature = "`reset`"
 	Recover          Feature = "recovering or restoring etcd"
-	RecoverInPlace   Feature = "recovering or restoring etcd on its existing hosts"
 	JoinControlPlane Feature = "`token create --control-plane`"
 	AddMember        Feature = "adding a member" // takes the host
 	StartMember      Feature = "starting a member"
@@ -95,8 +94,6 @@ var Table = []Kind{
 	{"Adopted, with hand-written units", adoptedUnits, map[Feature]model.Problem{
 		Reset: {What: "reset is not supported for clusters with hand-written units",
 			Fix: "run systemctl disable --now for the units on each host, or remove hosts from the file"},
-		RecoverInPlace: {What: "in a cluster of hand-written units, quorate cannot recover or restore etcd on its existing hosts",
-			Fix: RecoverManually + ", or run quorate etcd restore with only new or reinstalled etcd hosts in the file"},
 		ManagedBalancer: {What: "a cluster with hand-written units cannot use the kind %s yet"},
 		LocalBalancer:   {What: noLocalBalancer},
 		Components:      {What: "flags of hand-written units cannot be changed here yet"},
@@ -118,7 +115,7 @@ var Table = []Kind{
 	}},
 	{"An adopted host", model.Origins.Adopted, map[Feature]model.Problem{
 		ChangeRole: {What: "it was set up outside quorate, so its role cannot change while it is in the file: remove it and " +
-			"apply, then join it in its new role with kubeadm, and add it to the file again"},
+			"apply, then reinstall the machine, and add it to the file as a new host"},
 		SwitchToExternal: {What: "it was set up outside quorate and its kubelet uses a quorate load balancer: switching it to " +
 			"an external load balancer is not supported",
 			Fix: "restore loadBalancer.kind"},

@@ -161,16 +161,40 @@ type Etcd struct {
 	ClientPort, PeerPort, MetricsPort string
 	// Local is the loopback address that the member listens on, in URL form.
 	Local string
+
+	Clients, Peers Listener `json:",omitzero"`
+}
+
+// Listener is how an adopted etcd differs from one that serves TLS on its host's address.
+type Listener struct{ Plain, OnLoopback bool }
+
+// Address returns the address that it listens on, given that of its host.
+func (l Listener) Address(host string) string {
+	if l.OnLoopback {
+		return Loopback
+	}
+	return host
+}
+
+func (l Listener) scheme() string {
+	if l.Plain {
+		return "http"
+	}
+	return "https"
+}
+
+func (l Listener) url(host, port string) string {
+	return l.scheme() + "://" + net.JoinHostPort(l.Address(host), port)
 }
 
 // Member returns the directory that a member creates inside Data.
 func (e Etcd) Member() string { return e.Data + "/member" }
 
 // ClientURL returns the client URL of the member at address.
-func (e Etcd) ClientURL(address string) string { return https(address, e.ClientPort) }
+func (e Etcd) ClientURL(address string) string { return e.Clients.url(address, e.ClientPort) }
 
 // PeerURL returns the peer URL of the member at address.
-func (e Etcd) PeerURL(address string) string { return https(address, e.PeerPort) }
+func (e Etcd) PeerURL(address string) string { return e.Peers.url(address, e.PeerPort) }
 
 // APIServer holds the paths and port of kube-apiserver.
 type APIServer struct {

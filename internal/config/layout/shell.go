@@ -100,7 +100,7 @@ func (l Layout) vars() []variable {
 		{"PORT_KUBELET", l.Kubelet.Port}, {"PORT_KUBELET_HEALTH", l.Kubelet.HealthPort},
 		{"PORT_KUBE_PROXY_HEALTH", l.KubeProxy.HealthPort}, {"PORT_KUBE_PROXY_METRICS", l.KubeProxy.MetricsPort},
 
-		{"USER_DOORS", l.LocalLBUser}, {"IP_LOOPBACK", Loopback}, {"IP_ETCD", l.Etcd.Local},
+		{"USER_DOORS", l.LocalLBUser}, {"IP_LOOPBACK", Loopback}, {"IP_ETCD", l.Etcd.Local}, {"SCHEME_ETCD", l.Etcd.Clients.scheme()},
 		{"UNIT_CONTAINERD", l.Unit(model.Containerd)}, {"UNIT_ETCD", l.Unit(model.Etcd)}, {"UNIT_API_SERVER", l.Unit(model.APIServer)},
 		{"UNIT_CONTROLLER_MANAGER", l.Unit(model.ControllerManager)}, {"UNIT_SCHEDULER", l.Unit(model.Scheduler)},
 		{"UNIT_FRONT_DOOR", l.Unit(model.Nginx)}, {"UNIT_BALANCER", l.Unit(model.Balancer)}, {"UNIT_HAPROXY", l.Unit(model.HAProxy)},

@@ -64,6 +64,9 @@ func validateAdopted(r *report, c *Cluster) {
 // validateAdoptedKubeadm applies the rules for a cluster that was adopted from kubeadm.
 func validateAdoptedKubeadm(r *report, c *Cluster) {
 	a := c.Spec.Adopted
+	if len(a.EtcdWithoutTLS)+len(a.EtcdOnLoopback) > 0 {
+		r.bad("spec.adopted", "no etcdWithoutTLS or etcdOnLoopback", "these only apply to clusters with hand-written units")
+	}
 	if a.EtcdUnit {
 		for _, key := range []string{"etcdCA", "etcdCAKey", "etcdClient", "etcdClientKey"} {
 			if a.Paths[key] == "" {

@@ -76,6 +76,10 @@ type Adopted struct {
 	// Set if etcd runs as a systemd unit alongside kubeadm; quorate then manages its members. Otherwise, an etcd that is
 	// external to kubeadm is only queried.
 	EtcdUnit bool `json:"etcdUnit,omitempty"`
+	// With hand-written units: whom etcd serves without TLS: clients, peers or both.
+	EtcdWithoutTLS Values `json:"etcdWithoutTLS,omitempty"`
+	// With hand-written units: whom etcd serves only on loopback: clients, peers or both.
+	EtcdOnLoopback Values `json:"etcdOnLoopback,omitempty"`
 	// Hosts whose components were installed outside quorate. Any other host in the file joins as a new host. A host that is
 	// removed from the file stays on this list until it is cleaned up.
 	Hosts []string `json:"hosts"`

@@ -90,7 +90,28 @@ func validateAdoptedUnits(r *report, c *Cluster) {
 	if c.Spec.Adopted.OwnImages() {
 		r.bad("spec.adopted", "no imageRepository, dnsImage or etcdImage", "image names apply only to clusters adopted from kubeadm")
 	}
+	validateEtcdListeners(r, "etcdWithoutTLS", c.Spec.Adopted.EtcdWithoutTLS)
+	validateEtcdListeners(r, "etcdOnLoopback", c.Spec.Adopted.EtcdOnLoopback)
 	validateJoining(r, c)
+}
+
+// The values of Adopted.EtcdWithoutTLS and EtcdOnLoopback.
+const (
+	EtcdClients = "clients"
+	EtcdPeers   = "peers"
+)
+
+// EtcdListener returns how etcd serves EtcdClients or EtcdPeers.
+func (s Spec) EtcdListener(whom string) layout.Listener {
+	a := s.adopted()
+	return layout.Listener{Plain: slices.Contains(a.EtcdWithoutTLS, whom), OnLoopback: slices.Contains(a.EtcdOnLoopback, whom)}
+}
+
+func validateEtcdListeners(r *report, key string, values []string) {
+	known := []string{EtcdClients, EtcdPeers}
+	for _, value := range lists.Without(values, known) {
+		r.bad(child("spec.adopted", key), oneOf(known), "%s is not valid", shown(value))
+	}
 }
 
 // validateJoining checks the hosts that join a cluster with hand-written units.

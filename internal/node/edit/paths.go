@@ -21,10 +21,7 @@ var pathFlag = regexp.MustCompile(`(-file|(ca|cert|key)file|kubeconfig|(^|provid
 
 // ResolvedFlags is like Flags, with the paths that are relative to the service's working directory made absolute.
 func (u Unit) ResolvedFlags() Flags {
-	dir := "/"
-	for _, value := range u.Setting("Service", "WorkingDirectory") {
-		dir = strings.TrimPrefix(value, "-")
-	}
+	dir := u.WorkingDirectory()
 	flags := slices.Clone(u.flags)
 	for i, f := range flags {
 		if path.IsAbs(dir) && pathFlag.MatchString(canonical(f.Name)) && !strings.HasPrefix(f.Value, "%") { // a specifier may be absolute
@@ -32,4 +29,13 @@ func (u Unit) ResolvedFlags() Flags {
 		}
 	}
 	return flags
+}
+
+// WorkingDirectory returns that of the service.
+func (u Unit) WorkingDirectory() string {
+	dir := "/"
+	for _, value := range u.Setting("Service", "WorkingDirectory") {
+		dir = strings.TrimPrefix(value, "-")
+	}
+	return dir
 }

@@ -62,6 +62,8 @@ var checks = []check{
 	{(*Change).checkUnverified, []exemption{emergencies, destruction, except("it waits for those hosts itself", Applying, Rotating),
 		except("it disrupts nothing", Leaving)}},
 	{(*Change).checkOutOfService, []exemption{emergencies, destruction, except("it finishes those hosts first", Rolling)}},
+	{(*Change).checkMemberUnits, []exemption{withoutFile}},
+	{(*Change).noteOtherServices, []exemption{withoutFile}},
 	{(*Change).checkHostFaults, []exemption{emergencies, destruction}},
 	{(*Change).checkEvictions, []exemption{emergencies, destruction}},
 	{(*Change).checkNewHosts, []exemption{withoutFile, except("it must not wait for a host that is yet to be added", Recovering)}},

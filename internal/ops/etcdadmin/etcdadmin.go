@@ -70,6 +70,9 @@ func (g *Guard) client(ctx context.Context, id model.HostID) (*etcd.Client, erro
 	if err != nil {
 		return nil, err
 	}
+	if g.Seen.Goal.Layout.Etcd.Clients.Plain {
+		tls = nil
+	}
 	c, err := etcd.Connect(ctx, h, tls, g.Seen.Facts[id].EtcdAddress(g.Seen.Goal.Layout))
 	if err != nil {
 		return nil, err

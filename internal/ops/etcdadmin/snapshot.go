@@ -105,6 +105,20 @@ func (g *Guard) SaveThere(ctx context.Context, at model.HostID, keys bool) (s et
 	return s, err
 }
 
+// ReportV2 names the data of a hand-written etcd that its snapshots omit.
+func (g *Guard) ReportV2(ctx context.Context, at model.HostID) {
+	if !g.Seen.Have.Origins.Cloned(model.Kubelet) {
+		return
+	}
+
+	switch data, err := etcd.V2Data(ctx, g.Hosts[at], g.Seen.Goal.Layout); {
+	case err != nil:
+		g.Say("warning: %v", err)
+	case data != "":
+		g.Say("not in the snapshot: %s; %s", data, etcd.V2Advice)
+	}
+}
+
 // saveKeys archives the cluster's keys and configuration files, and calls write to store them next to a snapshot.
 func (g *Guard) saveKeys(ctx context.Context, at model.HostID, write func(text []byte) error) error {
 	return g.step(at, "snapshot-keys", "save the cluster's keys next to the snapshot", func() error {

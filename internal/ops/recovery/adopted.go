@@ -12,11 +12,13 @@ import (
 	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeadm"
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/plain"
 )
 
 // checkFiles verifies that the new hosts of a restore can get all configuration that their control plane needs. It adds kubeadm's
@@ -137,6 +139,14 @@ func (s Survey) notRestored() (notes []string) {
 		notes = append(notes, "Not in the backup: "+what+".")
 	}
 	from, _ := g.SavedHost(model.APIServer)
+	for _, name := range from.Others {
+		if name == inventory.CNI {
+			notes = append(notes, "The network plugin's access to etcd or the API, if it uses the address of a lost host: update that afterwards.")
+			continue
+		}
+		notes = append(notes, fmt.Sprintf("%s of %s, which uses the cluster's CA or etcd: its unit and certificates are in the archive of keys.",
+			plain.Line(name), from.Name))
+	}
 	own := lists.Map(component.MadeByKubeadm, func(v model.Component) string { return component.ManifestPath(g.Layout, v) })
 	others := lists.Where(lists.Without(slices.Sorted(maps.Keys(from.Files)), own), func(p string) bool {
 		return path.Dir(p) == g.Layout.Kubelet.Manifests

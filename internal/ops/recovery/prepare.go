@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/goal"
@@ -28,23 +29,18 @@ func (r Request) Restores() bool { return r.Whole || r.Snapshot != "" }
 // Supported returns an error if the cluster file alone rules out the request. Prepare checks that too; call it earlier to avoid
 // downloading or rebuilding a snapshot in vain.
 func (r Request) Supported(file *spec.Cluster) error {
-	return supported(goal.LayoutOf(file), r.Restores())
+	return supported(goal.LayoutOf(file))
 }
 
 // supported returns an error for etcd setups that quorate cannot recover.
-func supported(at layout.Layout, newHosts bool) error {
+func supported(at layout.Layout) error {
+	separateLog := !strings.HasPrefix(at.Etcd.Log, at.Etcd.Member()+"/")
 	if why := feature.Recover.Refusal(at.Origins); why != "" {
 		return fmt.Errorf("%w: %s", ErrRefused, why)
 	}
-	if why := feature.RecoverInPlace.Refusal(at.Origins); why != "" {
-		if newHosts { // they have no log to replace, so its location does not matter
-			return nil
-		}
-		return fmt.Errorf("%w: %s", ErrRefused, why)
-	}
-	if !strings.HasPrefix(at.Etcd.Log, at.Etcd.Member()+"/") {
-		return fmt.Errorf("%w: etcd keeps its write-ahead log outside its data directory (%s), which quorate cannot recover; %s", ErrRefused,
-			at.Etcd.Log, feature.RecoverManually)
+	if separateLog && !at.Origins.Cloned(model.Etcd) {
+		return fmt.Errorf("%w: etcd's static pod keeps its write-ahead log outside its data directory (%s), which quorate cannot recover; %s",
+			ErrRefused, at.Etcd.Log, feature.RecoverManually)
 	}
 	return nil
 }
@@ -102,9 +98,6 @@ func (r *Request) observe(ctx context.Context, e *engine.Engine) (*observe.Obser
 // their data requires etcd's binaries.
 func (r *Request) observeWithTools(ctx context.Context, e *engine.Engine, ob *observe.Observation,
 	fetchArtifacts func(newHosts bool) error) (*observe.Observation, error) {
-	if err := supported(ob.Goal.Layout, onlyNewHosts(ob)); err != nil {
-		return nil, err
-	}
 	if err := fetchArtifacts(onlyNewHosts(ob)); err != nil {
 		return nil, err
 	}

@@ -12,16 +12,15 @@ import (
 
 func TestSupported(t *testing.T) {
 	for name, c := range map[string]struct {
-		nodes, etcd           model.Origin
-		separateLog, newHosts bool
-		refusal               string
+		nodes, etcd model.Origin
+		separateLog bool
+		refusal     string
 	}{
-		"created":                  {},
-		"etcd unit beside kubeadm": {nodes: model.FoundPods, etcd: model.FoundUnits},
-		"unmanaged etcd":           {nodes: model.FoundPods, etcd: model.Elsewhere, newHosts: true, refusal: "an unmanaged etcd"},
-		"separate log":             {nodes: model.FoundPods, etcd: model.FoundUnits, separateLog: true, newHosts: true, refusal: "write-ahead"},
-		"units in place":           {nodes: model.FoundUnits, etcd: model.FoundUnits, refusal: "on its existing hosts"},
-		"units onto new hosts":     {nodes: model.FoundUnits, etcd: model.FoundUnits, separateLog: true, newHosts: true},
+		"created":                   {},
+		"etcd unit beside kubeadm":  {nodes: model.FoundPods, etcd: model.FoundUnits},
+		"unmanaged etcd":            {nodes: model.FoundPods, etcd: model.Elsewhere, refusal: "an unmanaged etcd"},
+		"a pod with a separate log": {nodes: model.FoundPods, etcd: model.FoundPods, separateLog: true, refusal: "write-ahead"},
+		"units with a separate log": {nodes: model.FoundUnits, etcd: model.FoundUnits, separateLog: true},
 	} {
 		at := layout.Systemd()
 		at.Origins = model.AllOf(c.nodes)
@@ -29,7 +28,7 @@ func TestSupported(t *testing.T) {
 		if c.separateLog {
 			at.Etcd.Log = "/mnt/wal"
 		}
-		err := supported(at, c.newHosts)
+		err := supported(at)
 		if errors.Is(err, ErrRefused) != (c.refusal != "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
 			t.Errorf("%s: got %v, want the refusal %q", name, err, c.refusal)
 		}

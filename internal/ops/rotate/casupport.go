@@ -102,10 +102,11 @@ func cannotRewrite(ob *observe.Observation, key model.Key) error {
 // cannotUpdate returns why a host with hand-written units would not follow a rotation.
 func cannotUpdate(ob *observe.Observation, id model.HostID, key model.Key) error {
 	have, want, at := ob.Have.At(id), ob.Goal.Want.At(id), ob.Goal.Layout.PKI
+	hasKeys := ob.Facts[id].Files[at.CA.Key] != nil && ob.Facts[id].Files[at.SAKey] != nil
 	switch files := pki.CAOf(key).Pair(at); {
 	case !have.Trusts(key):
 		return nil
-	case want.Keys.Is(model.SharedKeys) && !have.Roles.Has(model.ControlPlane):
+	case (want.Keys.Is(model.SharedKeys) || hasKeys) && !have.Roles.Has(model.ControlPlane):
 		return fmt.Errorf("%s is not a control plane node, but has the cluster's private keys; delete %s there", id, files.Key)
 	case !want.Keys.Is(model.SharedKeys) && !want.Keys.Is(model.PublicKeys):
 		return fmt.Errorf("%s does not have its certificate in %s; copy it there from a control plane node", id, files.Cert)

@@ -32,6 +32,8 @@ func adoptedLayout(file *spec.Cluster, at layout.Layout) layout.Layout {
 	}
 	a := file.Spec.Adopted
 	at = at.With(a.Paths, a.Ports, a.Units)
+	at.Etcd.Clients = file.Spec.EtcdListener(spec.EtcdClients)
+	at.Etcd.Peers = file.Spec.EtcdListener(spec.EtcdPeers)
 	at.PKI.Unencrypted, at.PKI.KeyElsewhere = file.Spec.Encryption.Provider == spec.EncryptionNone, file.Spec.PKI.CAKeyFile != ""
 	at.PKI.EncryptionOptional = !at.PKI.Unencrypted
 	return at

@@ -156,9 +156,6 @@ func (g *Goal) movedCert(h *Host, a Addresses, c pki.Cert) pki.Cert {
 func (g *Goal) noAdoptedMove(h *Host, gone bool) string {
 	_, notAddress := netip.ParseAddr(h.Node.Name)
 	switch other, taken := g.left[h.Node.Address]; {
-	case g.Layout.Origins.Cloned(model.Kubelet) && len(g.File.Spec.Adopted.Certificates) == 0:
-		return "the file does not say which certificates need the new address: copy spec.adopted.certificates from the output of " +
-			"quorate adopt, which needs the previous address"
 	case !gone && h.Node.Etcd && !g.survivesAnyMove():
 		return "clients depend on one control plane node, so the API is unavailable while that moves, and quorate moves a member only " +
 			"once its host no longer has the previous address: remove that address"

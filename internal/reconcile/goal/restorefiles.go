@@ -65,7 +65,7 @@ func (g *Goal) SavedFor(h *Host, config []byte) (Saved, error) {
 		case !edited:
 			required, paths = g.named(v, h.Services[v].Made != nil)
 		case saved:
-			text, err := Pair(from, h.Node).Manifest(v, string(manifest.Text), g.restoredFlags(h, v))
+			text, err := Pair(from, h.Node).Manifest(string(manifest.Text), g.restoredFlags(h, v))
 			if err != nil {
 				return s, fmt.Errorf("the saved manifest of %s: %w", v, err)
 			}

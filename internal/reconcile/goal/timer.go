@@ -193,7 +193,7 @@ func (g *Goal) timerConfig(h *Host) agent.Config {
 	c := agent.Config{Cluster: g.Want.Name, Host: h.Node.Name, Binary: h.Built.Binary(artifact.AgentBinary).SHA256,
 		ControlPlane: h.Node.ControlPlane,
 		Server:       h.Inputs.Endpoint(), Days: g.File.Spec.PKI.CertificateDays,
-		PKI: g.Layout.PKI, KubeletClient: g.Layout.Kubelet.ClientPEM, EtcdData: g.Layout.Etcd.Data}
+		PKI: g.Layout.PKI, KubeletClient: g.Layout.Kubelet.ClientPEM, EtcdData: g.Layout.Etcd.Data, PlainEtcd: g.Layout.Etcd.Clients.Plain}
 	at := g.Layout.Own.Keep
 	c.Keep.TextfileFolder = g.File.Spec.Keep.TextfileFolder
 	c.ApplyRenews = g.Layout.Origins.Cloned(model.APIServer) // the timer cannot tell which hand-written unit reads a certificate
@@ -203,7 +203,9 @@ func (g *Goal) timerConfig(h *Host) agent.Config {
 	}
 	c.Certs = lists.Map(h.Certs, func(cert pki.Cert) agent.Cert { return g.timerCert(h, cert) })
 	name := func(n topology.Node) string { return n.Name }
-	member := func(n topology.Node) string { return net.JoinHostPort(n.Address, g.Layout.Etcd.ClientPort) }
+	member := func(n topology.Node) string {
+		return net.JoinHostPort(g.Layout.Etcd.Clients.Address(n.Address), g.Layout.Etcd.ClientPort)
+	}
 	if c.ControlPlane {
 		c.Server = net.JoinHostPort(h.Node.Address, g.Layout.APIServer.Port)
 		c.Nodes = lists.Map(h.Inputs.Nodes, name)
@@ -217,7 +219,7 @@ func (g *Goal) timerConfig(h *Host) agent.Config {
 	c.Keep.Snapshots.S3, c.Keep.History = onHost(g.File.Spec.Bucket(), at.Credentials, at.CA), g.File.Spec.History()
 	c.Members, c.Peers = lists.Map(g.members, name), map[string]string{}
 	for _, n := range g.members {
-		c.Peers[n.Name] = n.Address
+		c.Peers[n.Name] = g.Layout.Etcd.Peers.Address(n.Address)
 	}
 	return c
 }

@@ -39,6 +39,8 @@ type HostTraits struct {
 	// Certs are its existing certificates and shared keys as PEM, keyed by path.
 	Blank bool
 	Certs map[string][]byte
+	// Renewable maps the certificates that its hand-written units use to their keys.
+	Renewable map[string]string
 	// APIServer and Etcd are the versions on the host, and Brought the binaries that were uploaded to it.
 	APIServer, Etcd string
 	Brought         []string

@@ -42,7 +42,7 @@ func (g *Goal) memberCerts(h *Host) []pki.Cert {
 	return expiryOnly(own)
 }
 
-// HasUnitCerts reports whether adopted units on a host have certificates. quorate knows those only from spec.adopted.certificates.
+// HasUnitCerts reports whether adopted units on a host have certificates.
 func (g *Goal) HasUnitCerts(h *Host) bool {
 	rendered := slices.ContainsFunc(h.Certs, func(c pki.Cert) bool { return c.Name == pki.EtcdPeer && !c.OnlyEnd })
 	return g.Layout.Origins.Cloned(model.Kubelet) || h.Node.Etcd && !rendered

@@ -2,6 +2,7 @@ package goal
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"quorate.dev/quorate/internal/config/spec"
@@ -22,8 +23,13 @@ type clonedHost struct{}
 
 func (clonedHost) prepare(*Goal, *Host, HostTraits) {}
 
-// route has the host's nginx proxy all API servers, but not etcd.
-func (clonedHost) route(g *Goal, h *Host, _ model.Host, want *model.Host) {
+// route has the host's nginx proxy all API servers, but not etcd. The kubelet's route is whichever its cloned kubeconfig leads to.
+func (clonedHost) route(g *Goal, h *Host, is model.Host, want *model.Host) {
+	want.AnyRoute = true
+	if hasRoute(is.Via) {
+		want.Via = is.Via
+	}
+
 	if h.Services[model.Nginx] != nil {
 		want.Backends = model.Is(set(g.controlPlanes))
 	}
@@ -36,7 +42,12 @@ func (clonedHost) complete(g *Goal, h *Host, seen HostTraits) {
 }
 
 func (g *Goal) unitsHost(h *Host, seen HostTraits) {
-	h.Binaries, h.NoBinaries, h.Certs = nil, service.AsFound, expiryOnly(g.File.Spec.Adopted.Certificates)
+	keys := map[string]string{}
+	maps.Copy(keys, seen.Renewable)
+	maps.Copy(keys, g.File.Spec.Adopted.Certificates)
+	h.Certs = expiryOnly(keys)
+
+	h.Binaries, h.NoBinaries = nil, service.AsFound
 	g.wantAdoptedVersions(h, seen)
 }
 
@@ -48,6 +59,7 @@ func (handmadeHost) prepare(g *Goal, h *Host, _ HostTraits) { g.keepComponents(h
 // route keeps the host's keys and its routes.
 func (handmadeHost) route(_ *Goal, _ *Host, is model.Host, want *model.Host) {
 	keepEtcdRoute(is, want)
+	want.AnyRoute = true
 	if is.Keys.Known() {
 		want.Keys = is.Keys
 	}

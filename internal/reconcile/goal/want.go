@@ -127,7 +127,9 @@ func set(nodes []topology.Node) model.HostSet {
 func CertsDigest(certs []pki.Cert) string {
 	m := map[string]string{}
 	for _, c := range certs {
-		m[c.Path] = c.Spec()
+		if !c.OnlyEnd || len(c.IPs) > 0 { // the others come from the inventory, which may change while a step runs
+			m[c.Path] = c.Spec()
+		}
 	}
 	return service.DiskDigest(m)
 }

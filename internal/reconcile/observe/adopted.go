@@ -59,6 +59,6 @@ func noteAdoptedHost(h *model.Host, f inspect.Facts) {
 // acceptCertificate keeps a serving API server from counting as wrong because its certificate lacks the endpoint.
 func acceptCertificate(h *model.Host) {
 	if h.ServesName.Is(false) && h.Ready.Is(true) {
-		h.ServesName = model.Unknown[bool]("its certificate does not include the endpoint and was not issued by quorate")
+		h.ServesName = model.Unknown[bool]("curl does not accept its adopted certificate for the endpoint")
 	}
 }

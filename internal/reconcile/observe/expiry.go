@@ -71,6 +71,8 @@ func (o *Observation) ExpiriesOn(id model.HostID, now time.Time) []Expiry {
 	h.managed()
 	h.kubelet()
 	h.manual()
+	h.inUse()
+	h.otherCAs()
 	h.users()
 	return h.found
 }

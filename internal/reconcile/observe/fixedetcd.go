@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -52,4 +54,18 @@ func (o *Observation) etcdClients(g *goal.Goal) (clients []model.FixedClient) {
 		}
 	}
 	return clients
+}
+
+// lostEtcdClients reports the workloads that reach etcd only at the addresses of hosts that a restore has replaced.
+func (o *Observation) lostEtcdClients() (risks []Risk) {
+	mayServe := func(url string) bool { return !o.Goal.IsLost(etcd.HostOf(strings.TrimSpace(url))) }
+
+	for _, w := range o.API.Workloads.Etcd {
+		if !slices.ContainsFunc(strings.Split(w.URLs, ","), mayServe) {
+			risks = append(risks, Risk{Urgent: true, Finding: finding.Finding{Level: finding.Error, Check: "etcd-clients",
+				Problem: w.Workload + " reaches etcd only at " + w.URLs + ", where the restored cluster has no member",
+				Fix:     "set " + w.Variable + " to " + strings.Join(o.Goal.EtcdURLs(), ",") + " " + whereSet(w.ConfigMap)}})
+		}
+	}
+	return risks
 }

@@ -55,6 +55,7 @@ func ReadKeys(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model
 			if k.partial[id] = true; trusted {
 				keyless[id] = s
 			}
+		case err == nil && !trusted && isAdoptedWorker(g, id, f): // some guides copy all keys to every node
 		case err == nil && !trusted:
 			k.Claimed[id] = s
 		case err == nil:
@@ -83,6 +84,12 @@ func ReadKeys(g *goal.Goal, facts map[model.HostID]inspect.Facts, former []model
 		}
 	}
 	return k
+}
+
+// isAdoptedWorker reports whether an adopted host is a worker with no trace of a control plane other than keys.
+func isAdoptedWorker(g *goal.Goal, id model.HostID, f inspect.Facts) bool {
+	h := g.Host(id)
+	return h.Origin.Found() && h.Node.Worker && !f.Data && !f.Services[model.APIServer].Installed
 }
 
 // Candidate returns the keys to try when only hosts other than the file's control plane nodes have any: those hosts may have been control

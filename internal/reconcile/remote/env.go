@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/transfer"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
@@ -35,6 +36,8 @@ type Env struct {
 	KubeletLostFiles bool
 	// KubeVIPToReissue is the path of a user's kubeconfig that kube-vip mounts, if its CA is being replaced.
 	KubeVIPToReissue string
+	// Inventories are what the services on each host use, if the cluster has hand-written units.
+	Inventories map[model.HostID]inventory.Inventory
 	// Listed are the observed etcd members, by host.
 	Listed map[model.HostID]etcd.Member
 	// DataOf is the ID of the etcd cluster that the host's data belongs to, and LivingEtcd that of the serving one. Each is "" if there
@@ -102,6 +105,9 @@ var ErrNoKeys = errors.New("the cluster's keys could not be read from any contro
 
 // ID returns the name of the step's host. Host must not be nil.
 func (e Env) ID() model.HostID { return model.HostID(e.Host.Name()) }
+
+// Inventory returns that of the step's host.
+func (e Env) Inventory() inventory.Inventory { return e.Inventories[e.ID()] }
 
 // Desired returns the desired state of a host.
 func (e Env) Desired(id model.HostID) (*goal.Host, error) {

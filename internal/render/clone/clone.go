@@ -27,22 +27,20 @@ type Pair struct {
 	Members []string
 }
 
-// own lists the flags whose values refer to the host itself. In other flags, such as the issuer, a host's address is a cluster-wide
+// ownFlag matches the flags whose values refer to the host itself. In other flags, such as the issuer, a host's address is a cluster-wide
 // setting and must not change.
-var own = map[model.Component][]string{
-	model.Etcd: {"name", "listen-peer-urls", "initial-advertise-peer-urls", "listen-client-urls", "listen-client-http-urls",
-		"advertise-client-urls", "listen-metrics-urls"},
-	model.APIServer:         {"advertise-address", "bind-address"},
-	model.ControllerManager: {"bind-address"},
-	model.Scheduler:         {"bind-address"},
-	model.Kubelet:           {"hostname-override", "node-ip", "address", "healthz-bind-address"},
-	model.KubeProxy:         {"hostname-override", "bind-address", "healthz-bind-address", "metrics-bind-address"},
-}
+var ownFlag = regexp.MustCompile(`(^|-)address(es)?$|(listen|advertise)-.*urls$|^(name|hostname-override|node-ip)$`)
+
+func isOwnFlag(name string) bool { return ownFlag.MatchString(strings.ReplaceAll(name, "_", "-")) }
 
 // Unit returns a component's unit for the new host. An etcd member gets a unique name, and joins the existing cluster.
 func (p Pair) Unit(v model.Component, u edit.Unit) (edit.Unit, error) {
 	set := map[string][]string{}
-	for _, name := range own[v] {
+	for _, name := range u.Flags().Names() {
+		ownServer := name == "master" && p.Serves
+		if !ownServer && !isOwnFlag(name) {
+			continue
+		}
 		for _, value := range u.Flags().Get(name) {
 			set[name] = append(set[name], p.renamed(value))
 		}

@@ -64,7 +64,7 @@ var namesFile = regexp.MustCompile(`(-file|config|certificate-authority|-cert-ke
 
 // Edits compares a manifest with kubeadm's configuration, and returns the differences, adapted to the new host.
 func (p Pair) Edits(v model.Component, manifest string, cc kubeadm.Stored) (Edits, error) {
-	text, err := p.Manifest(v, manifest, nil)
+	text, err := p.Manifest(manifest, nil)
 	if err != nil {
 		return Edits{}, err
 	}
@@ -76,7 +76,7 @@ func (p Pair) Edits(v model.Component, manifest string, cc kubeadm.Stored) (Edit
 	flags := edit.ReadArguments(slices.Concat(c.Command, c.Args))
 	for _, name := range flags.Names() {
 		values := flags.Get(name)
-		ofOneHost := slices.Contains(own[v], name) && len(cc.Flag(v.String(), name)) > 0 // the configuration has the first host's value
+		ofOneHost := isOwnFlag(name) && len(cc.Flag(v.String(), name)) > 0 // the configuration has the first host's value
 		if !portable(v, cc.KubernetesVersion, name, values) && !otherNetwork(cc, name, values) && !ofOneHost {
 			continue
 		}

@@ -89,7 +89,7 @@ func (m *maker) file(path string, text []byte, leaves [][]byte, at []string, i i
 		return m.kubeconfig(conf, string(m.has(path)))
 	}
 	switch m.v {
-	case model.Kubelet, model.KubeProxy, model.Containerd:
+	case model.Scheduler, model.Kubelet, model.KubeProxy, model.Containerd:
 		return []byte(m.document(string(text))), nil
 	}
 	return text, nil

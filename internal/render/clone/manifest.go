@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -34,10 +33,13 @@ func (p Pair) readdressedPod(text string) (edit.Pod, error) {
 
 // Manifest returns the static pod of a control plane component for the new host. Everything that does not refer to the host itself is
 // kept, including manual edits. flags replace the pod's own; an empty list removes one.
-func (p Pair) Manifest(v model.Component, text string, flags map[string][]string) (string, error) {
+func (p Pair) Manifest(text string, flags map[string][]string) (string, error) {
 	pod, err := p.readdressedPod(text)
-	for _, name := range own[v] {
-		if err == nil && pod.Flags().Has(name) {
+	if err != nil {
+		return "", err
+	}
+	for _, name := range lists.Where(pod.Flags().Names(), isOwnFlag) {
+		if err == nil {
 			pod, err = pod.Set(name, lists.Map(pod.Flags().Get(name), p.renamed)...)
 		}
 	}

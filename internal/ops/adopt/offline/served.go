@@ -27,18 +27,21 @@ const (
 // served queries the members in the API server's --etcd-servers. Members keep working after their certificates have expired, for as long
 // as their peer connections stay open.
 func (s Source) served(ctx context.Context, prefixes []string) (content, error) {
-	config, err := s.credentials(ctx)
-	if err != nil {
-		return content{}, err
-	}
-	err = errors.New("the API server lists no https etcd server")
+	config, noTLS := s.credentials(ctx)
+	err := errors.New("the API server lists no etcd server")
+
 	for server := range strings.SplitSeq(s.Flag("kube-apiserver", "etcd-servers"), ",") {
-		u, bad := url.Parse(server)
-		if bad != nil || u.Scheme != "https" {
-			continue
-		}
 		var c content
-		if c, err = s.ask(ctx, pki.EvenIfExpired(config, u.Hostname()), u.Host, prefixes); err == nil {
+		switch u, bad := url.Parse(server); {
+		case bad != nil || u.Host == "":
+		case u.Scheme == "http":
+			c, err = s.ask(ctx, nil, u.Host, prefixes)
+		case noTLS != nil:
+			err = noTLS
+		default:
+			c, err = s.ask(ctx, pki.EvenIfExpired(config, u.Hostname()), u.Host, prefixes)
+		}
+		if err == nil {
 			return c, nil
 		}
 	}

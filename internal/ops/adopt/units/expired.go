@@ -5,8 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/adopt/offline"
 )
@@ -49,8 +48,8 @@ func (c *Cluster) fromEtcd(ctx context.Context, h host.Host, seen Host, caKey []
 	}
 	c.NodesErr, c.Version, c.stored = "", strings.TrimPrefix(output, "Kubernetes "), kept.From+" on "+seen.Name
 	for _, n := range kept.Nodes {
-		if i := slices.IndexFunc(n.Status.Addresses, func(a corev1.NodeAddress) bool { return a.Type == corev1.NodeInternalIP }); i >= 0 {
-			c.Nodes[n.Status.Addresses[i].Address] = n.Name
+		if node := kubeapi.StatusOf(n); node.Address != "" {
+			c.addNode(node)
 		}
 	}
 	return nil

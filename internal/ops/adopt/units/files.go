@@ -2,12 +2,10 @@ package units
 
 import (
 	"fmt"
-	"path"
 	"strings"
 	"time"
 
-	"sigs.k8s.io/yaml"
-
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/lb/lint"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
@@ -55,11 +53,8 @@ func (h *Host) readFiles(a host.Reply) {
 			}
 		case "conf":
 			h.Confs = append(h.Confs, readKubeconfig(p, string(body)))
-		case "kubelet":
-			var config struct{ TLSCertFile, TLSPrivateKeyFile string }
-			if yaml.Unmarshal(body, &config) == nil {
-				h.kubelet = [2]string{edit.Resolve(path.Dir(p), config.TLSCertFile), edit.Resolve(path.Dir(p), config.TLSPrivateKeyFile)}
-			}
+		case "v2":
+			h.v2 = etcd.DescribeV2(string(body))
 		case "balancer":
 			h.Balancers = append(h.Balancers, h.balancer(p, string(body)))
 		}
@@ -76,7 +71,7 @@ func readKubeconfig(path, text string) Kubeconfig {
 	if err != nil {
 		return Kubeconfig{Path: path, Problem: err.Error()}
 	}
-	return Kubeconfig{Path: path, Server: k.Get(edit.Server), holds: k.Get(edit.ClientCertData) != ""}
+	return Kubeconfig{Path: path, Server: k.Get(edit.Server)}
 }
 
 func (h Host) balancer(path, text string) Balancer {

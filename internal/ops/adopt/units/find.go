@@ -27,6 +27,14 @@ type Cluster struct {
 	stored   string            // the source of the nodes, or "" if an API server listed them
 
 	etcdVersion string
+	repelPods   []string // the addresses of the nodes that are cordoned or tainted
+}
+
+func (c *Cluster) addNode(n kubeapi.NodeStatus) {
+	c.Nodes[n.Address] = n.Name
+	if n.RepelsPods() {
+		c.repelPods = append(c.repelPods, n.Address)
+	}
 }
 
 // Find inspects the seeds, and then the hosts that they refer to: in the flags of etcd and the API servers, as load balancer backends,
@@ -147,7 +155,7 @@ func (c *Cluster) askNodes(ctx context.Context, seeds []host.Host, caKey []byte)
 		}
 		c.NodesErr, c.Version = "", version
 		for _, n := range nodes {
-			c.Nodes[n.Address] = n.Name
+			c.addNode(n)
 		}
 		return
 	}

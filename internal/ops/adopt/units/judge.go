@@ -1,15 +1,17 @@
 package units
 
 import (
+	"cmp"
 	"fmt"
 	"net"
-	"net/url"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/ops/adopt/ownetcd"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -29,6 +31,8 @@ func (c Cluster) findings() Findings {
 		h.apiServer(g)
 		h.etcd(g)
 		h.certs(g)
+		h.exposedKeys(g)
+		h.dependents(g)
 	}
 	c.keys(g)
 	c.names(g)
@@ -106,10 +110,17 @@ func (h Host) etcd(g *Findings) {
 		g.add(h.Name, "etcd always starts with --force-new-cluster",
 			"its next start removes all other members: remove the flag before adding any")
 	}
-	for _, at := range s.flags.List("listen-client-urls") {
-		if u, err := url.Parse(at); err == nil && u.Scheme == "http" {
-			g.add(h.Name, "etcd serves "+at+" without certificates", "every process on the host can read and write all of the cluster's data")
+	for at := range strings.SplitSeq(cmp.Or(s.Flag("listen-client-urls"), defaultClientURL)+","+s.Flag("listen-peer-urls"), ",") {
+		who := "anyone who can reach it"
+		if etcd.OnLoopback(at) {
+			who = "every process on the host"
 		}
+		if strings.HasPrefix(at, "http:") {
+			g.add(h.Name, "etcd serves "+at+" without certificates", who+" can read and write all of the cluster's data")
+		}
+	}
+	if h.v2 != "" {
+		g.add(h.Name, "snapshots and backups omit "+h.v2, etcd.V2Advice)
 	}
 	data, wal := s.flags.One("data-dir"), s.flags.One("wal-dir")
 	if wal != "" && wal != path.Join(data, "member", "wal") {
@@ -135,6 +146,32 @@ func beside(cert string) string {
 	return strings.TrimSuffix(cert, path.Ext(cert)) + "-key" + path.Ext(cert)
 }
 
+// keysBeside returns the paths at which cfssl and OpenSSL's users store a certificate's key.
+func keysBeside(cert string) []string {
+	return []string{beside(cert), strings.TrimSuffix(cert, path.Ext(cert)) + ".key"}
+}
+
+func (h Host) exposedKeys(g *Findings) {
+	for _, k := range h.Keys {
+		if mode, err := strconv.ParseUint(k.Mode, 8, 12); err == nil && mode&0o004 != 0 {
+			g.add(h.Name, "the private key "+k.Path+" has mode "+k.Mode, "every user who can enter its directory can read it")
+		}
+
+		ofCA := slices.ContainsFunc(h.Certs, func(c Certificate) bool { return c.CA && slices.Contains(keysBeside(c.Path), k.Path) })
+		if ofCA && !h.runs(model.APIServer) && !h.runs(model.Etcd) {
+			g.add(h.Name, "it has the CA key "+k.Path+", but is not a control plane node",
+				"whoever controls this host controls the cluster: delete this copy if a control plane node has the key")
+		}
+	}
+}
+
+func (h Host) dependents(g *Findings) {
+	for _, s := range h.uses.Others {
+		g.add(h.Name, s.String()+" uses the cluster's CA or etcd",
+			"quorate does not update the server addresses in it, and renews its own certificates only if spec.adopted.certificates lists them")
+	}
+}
+
 // keys reports CAs whose key was not found, and server certificates whose key is shared by several hosts.
 func (c Cluster) keys(g *Findings) {
 	at, found := map[string][]string{}, map[string]bool{}
@@ -143,17 +180,18 @@ func (c Cluster) keys(g *Findings) {
 		signs := h.flag("kube-controller-manager", "cluster-signing-cert-file")
 		for _, cert := range h.Certs {
 			for _, k := range h.Keys {
-				is := k.Path == beside(cert.Path) ||
+				is := slices.Contains(keysBeside(cert.Path), k.Path) ||
 					cert.Path == signs && k.Path == h.flag("kube-controller-manager", "cluster-signing-key-file")
 				switch {
 				case is && cert.CA:
 					found[cert.Path] = true
+					found[string(cert.text)] = true
 				case is && len(cert.Names) > 0:
 					id := cert.Path + " " + k.digest
 					at[id], shared = append(at[id], h.Name), append(shared, id)
 				}
 			}
-			if cert.CA {
+			if cert.CA && !found[string(cert.text)] { // workers come last, and may have a copy at another path
 				cas = append(cas, cert.Path)
 			}
 		}

@@ -12,9 +12,13 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/inventory"
 )
 
 //go:embed units.sh
@@ -37,10 +41,11 @@ type Host struct {
 	Confs     []Kubeconfig  `json:"kubeconfigs"`
 	Balancers []Balancer    `json:"loadBalancers"`
 	Keys      []Key         `json:"privateKeys"`
-	kubelet   [2]string     // the serving certificate and key paths in the kubelet's configuration
-	publicKey string        // the file that has the public key for new service account tokens
-	otherEtcd []string      // the etcd units that are not the cluster's member, and are left out of Services
-	docker    bool          // the kubelet uses dockershim
+	uses      inventory.Inventory
+	v2        string   // see etcd.DescribeV2
+	publicKey string   // the file that has the public key for new service account tokens
+	otherEtcd []string // the etcd units that are not the cluster's member, and are left out of Services
+	docker    bool     // the kubelet uses dockershim
 	addresses []string
 	now       time.Time
 	by        string // the name under which quorate connected to it
@@ -61,7 +66,8 @@ type Service struct {
 	// Problem explains why the unit's files could not be parsed.
 	Problem string `json:"problem,omitempty"`
 	flags   edit.Flags
-	fails   bool // the unit should be running but has no process
+	dir     string // its working directory
+	fails   bool   // the unit should be running but has no process
 }
 
 // Flag is one flag of a service.
@@ -101,7 +107,6 @@ type Kubeconfig struct {
 	Path    string `json:"path"`
 	Server  string `json:"server,omitempty"`
 	Problem string `json:"problem,omitempty"`
-	holds   bool   // the client certificate is embedded
 }
 
 // Service returns the service that runs a component, if there is one.
@@ -111,6 +116,11 @@ func (h Host) Service(component string) (Service, bool) {
 		return Service{}, false
 	}
 	return h.Services[i], true
+}
+
+func (h Host) unitOf(c model.Component) string {
+	s, _ := h.Service(h.program(c))
+	return s.Unit + ".service"
 }
 
 // flag returns the value of a component's flag, or "" if it is not set.
@@ -128,15 +138,22 @@ func Inspect(ctx context.Context, h host.Host) Host {
 	}
 	out := Host{Name: h.Name(), by: h.Name(), Services: []Service{}, Certs: []Certificate{},
 		Confs: []Kubeconfig{}, Balancers: []Balancer{}, Keys: []Key{}}
-	a, err := ask("inspect the units", service.UnitFiles+service.FailingUnits+service.DockershimFunctions+unitsScript)
+	a, err := ask("inspect the units",
+		service.UnitFiles+service.FailingUnits+service.DockershimFunctions+service.Redact+inventory.Function+unitsScript)
 	if err != nil {
 		out.Problem = host.Reason(err, h.Name())
 		return out
 	}
 	out.readUnits(a)
+	out.readEtcdConfigs(ctx, h)
 	out.dropOtherEtcds()
+	out.uses = inventory.Parse(a, out.unitOf)
+	if out.uses.LacksComponents() {
+		out.Problem = "the search for the files that its components use did not finish"
+		return out
+	}
 	want := out.wanted(strings.Fields(a.Text("homes")))
-	if a, err = ask("inspect the files", want.assignments()+service.Redact+filesScript); err != nil {
+	if a, err = ask("inspect the files", want.assignments()+service.Redact+etcd.V2Function+filesScript); err != nil {
 		out.Problem = host.Reason(err, h.Name())
 		return out
 	}
@@ -192,6 +209,7 @@ func readService(a host.Reply, component, unit, program string, argv []string) S
 		return s
 	}
 	s.take(u.ResolvedFlags())
+	s.dir = u.WorkingDirectory()
 	if component != "nginx" && len(argv) > 0 && path.Base(argv[0]) == path.Base(u.Binary()) { // nginx overwrites its arguments
 		s.Changed = !edit.ReadArguments(argv[1:]).Equal(edit.ReadArguments(u.Words()))
 	}
@@ -213,47 +231,37 @@ func (s *Service) take(flags edit.Flags) {
 }
 
 // files lists the paths to read on a host.
-type files struct{ certs, confs, kubelets, balancers, keys []string }
+type files struct{ certs, confs, balancers, keys, etcd []string }
 
 // plainPath matches paths that are safe to put in a script without escaping.
 var plainPath = regexp.MustCompile(`^(/[A-Za-z0-9_.@:+-]+)+$`)
 
-// wanted returns the files that the services' flags refer to, and the kubeconfigs in homes.
+// wanted returns the files to describe: those in the inventory, the keys beside its CAs, and the kubeconfigs in homes.
 func (h Host) wanted(homes []string) files {
-	f := files{confs: slices.Clone(homes)}
-	for _, s := range h.Services {
-		for _, flag := range s.flags {
-			p := flag.Value
-			name := strings.ReplaceAll(flag.Name, "_", "-")
-			if strings.HasSuffix(name, "kubeconfig") {
-				f.confs = append(f.confs, p)
-			}
-			if s.Component == "kubelet" && name == "config" {
-				f.kubelets = append(f.kubelets, p)
-			}
-			if keyFlag.MatchString(name) {
-				f.keys = append(f.keys, p)
-			}
-			if certFlag.MatchString(name) { // cfssl stores a CA's key next to its certificate
-				f.certs = append(f.certs, p)
-				f.keys = append(f.keys, beside(p), strings.TrimSuffix(p, path.Ext(p))+".key")
-			}
+	f := files{confs: slices.Clone(homes), etcd: h.etcdRequest()}
+	for _, used := range h.uses.CoreFiles() {
+		if used.Kubeconfig != nil {
+			f.confs = append(f.confs, used.Path)
+		} else if pki.IsPEM(used.Certs) {
+			f.certs = append(f.certs, used.Path)
+			f.keys = append(f.keys, keysBeside(used.Path)...)
 		}
+		if used.HasKey {
+			f.keys = append(f.keys, used.Path)
+		}
+	}
+
+	for _, s := range h.Services {
 		if config := s.config(); config != "" {
 			f.balancers = append(f.balancers, config)
 		}
 	}
-	for _, list := range []*[]string{&f.certs, &f.confs, &f.kubelets, &f.balancers, &f.keys} {
+	for _, list := range []*[]string{&f.certs, &f.confs, &f.balancers, &f.keys} {
 		slices.Sort(*list)
 		*list = slices.DeleteFunc(slices.Compact(*list), func(p string) bool { return !plainPath.MatchString(p) })
 	}
 	return f
 }
-
-var (
-	certFlag = regexp.MustCompile(`(^|-)(ca-?file|cert-?file|client-certificate|certificate-authority)$|^service-account-key-file$`)
-	keyFlag  = regexp.MustCompile(`(^|-)(key-?file|client-key)$`)
-)
 
 // config returns the path of a load balancer's configuration file, or "" for other services.
 func (s Service) config() string {
@@ -271,6 +279,6 @@ func (s Service) config() string {
 }
 
 func (f files) assignments() string {
-	return fmt.Sprintf("CERTS='%s'\nCONFS='%s'\nKUBELETS='%s'\nBALANCERS='%s'\nKEYS='%s'\n", strings.Join(f.certs, " "),
-		strings.Join(f.confs, " "), strings.Join(f.kubelets, " "), strings.Join(f.balancers, " "), strings.Join(f.keys, " "))
+	return fmt.Sprintf("CERTS='%s'\nCONFS='%s'\nETCD='%s'\nBALANCERS='%s'\nKEYS='%s'\n", strings.Join(f.certs, " "),
+		strings.Join(f.confs, " "), strings.Join(f.etcd, " "), strings.Join(f.balancers, " "), strings.Join(f.keys, " "))
 }

@@ -98,6 +98,7 @@ func (m *maker) compose() {
 	m.ignoreOtherBalancers()
 	m.hosts()
 	m.places()
+	m.etcdListeners()
 	m.authorities()
 	m.certificates()
 	m.endpoint()
@@ -177,6 +178,12 @@ func components() (out []model.Component) {
 	return out
 }
 
+// reserved reports whether pods are kept off a control plane node, and have a worker to run on.
+func (m *maker) reserved(h Host) bool {
+	isWorker := func(h Host) bool { return h.runs(model.Kubelet) && !h.runs(model.APIServer) }
+	return slices.Contains(m.repelPods, h.Address) && slices.ContainsFunc(m.Hosts, isWorker)
+}
+
 func (m *maker) hosts() {
 	s := &m.file.Spec
 	for _, h := range m.Hosts {
@@ -193,6 +200,8 @@ func (m *maker) hosts() {
 		case h.runs(model.APIServer) != h.runs(model.Etcd):
 			m.refuse("%s runs only one of etcd and the API server, but clusters with hand-written units are only supported if every control plane "+
 				"node runs both", name)
+		case h.runs(model.APIServer) && node && m.reserved(h):
+			one.Roles = []string{spec.RoleControlPlane}
 		case h.runs(model.APIServer) && node:
 			one.Roles = []string{spec.RoleControlPlane, spec.RoleWorker}
 		case h.runs(model.APIServer):

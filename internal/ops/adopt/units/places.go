@@ -3,10 +3,8 @@ package units
 import (
 	"cmp"
 	"maps"
-	"net/url"
 	"path"
 	"slices"
-	"strings"
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
@@ -31,29 +29,21 @@ func (h Host) at() (paths, ports, units map[string]string) {
 		return paths, ports, units
 	}
 	api := func(name string) string { return h.flag("kube-apiserver", name) }
-	for key, to := range map[string]string{"ca": api("client-ca-file"), "etcdCA": h.flag("etcd", "trusted-ca-file"),
+	etcdCA := cmp.Or(h.flag("etcd", "trusted-ca-file"), api("etcd-cafile"), api("client-ca-file")) // without TLS, any will do
+	for key, to := range map[string]string{"ca": api("client-ca-file"), "etcdCA": etcdCA,
 		"serviceAccountKey": h.signingKey(), "serviceAccountPublicKey": h.publicKey,
-		"etcdClient": api("etcd-certfile"), "etcdClientKey": api("etcd-keyfile"),
+		"etcdClient": h.etcdClient().Cert, "etcdClientKey": h.etcdClient().Key,
 		"apiClient":    cmp.Or(api("kubelet-client-certificate"), api("tls-cert-file")),
 		"apiClientKey": cmp.Or(api("kubelet-client-key"), api("tls-private-key-file")),
-		"etcdData":     h.flag("etcd", "data-dir"), "etcdLog": h.flag("etcd", "wal-dir")} {
+		"etcdData":     h.etcdData(), "etcdLog": h.flag("etcd", "wal-dir")} {
 		if to != "" {
 			paths[key] = path.Clean(to)
 		}
 	}
 	ports["apiServer"] = cmp.Or(api("secure-port"), "6443")
-	ports["etcdClient"] = portOf(h.flag("etcd", "advertise-client-urls"))
-	ports["etcdPeer"] = portOf(h.flag("etcd", "initial-advertise-peer-urls"))
+	ports["etcdClient"] = h.etcdClientURL().Port()
+	ports["etcdPeer"] = h.etcdPeerURL().Port()
 	return paths, ports, units
-}
-
-func portOf(urls string) string {
-	first, _, _ := strings.Cut(urls, ",")
-	u, err := url.Parse(first)
-	if err != nil {
-		return ""
-	}
-	return u.Port()
 }
 
 // places records the paths, ports and unit names that differ from the defaults. The file has one value for all hosts, so the hosts must
@@ -77,8 +67,7 @@ func (m *maker) places() {
 	for _, need := range []string{"ca", "etcdCA", "serviceAccountKey", "serviceAccountPublicKey", "etcdClient", "etcdClientKey", "apiClient",
 		"apiClientKey", "etcdData"} {
 		if paths[need] == "" {
-			m.refuse("the flags of etcd and the API server do not specify their %s: clusters without certificates between the two are not supported",
-				need)
+			m.refuse("%s could not be determined from the flags of etcd and the API server", need)
 		}
 	}
 	pki := path.Dir(paths["ca"])
@@ -148,7 +137,7 @@ func (m *maker) authorities() {
 // keyOf returns the path of a CA's key on a control plane node, or "".
 func (m *maker) keyOf(cert string) string {
 	for _, h := range m.Hosts {
-		at := []string{beside(cert), strings.TrimSuffix(cert, path.Ext(cert)) + ".key"}
+		at := keysBeside(cert)
 		if h.flag("kube-controller-manager", "cluster-signing-cert-file") == cert {
 			at = append(at, h.flag("kube-controller-manager", "cluster-signing-key-file"))
 		}
@@ -161,30 +150,10 @@ func (m *maker) keyOf(cert string) string {
 	return ""
 }
 
-// keyFlags maps each certificate flag to the flag for its key.
-var keyFlags = map[string]string{"tls-cert-file": "tls-private-key-file", "cert-file": "key-file", "peer-cert-file": "peer-key-file",
-	"etcd-certfile": "etcd-keyfile", "kubelet-client-certificate": "kubelet-client-key", "proxy-client-cert-file": "proxy-client-key-file"}
-
 // certificates records the certificates that components present, with their keys. Users' certificates are left out.
 func (m *maker) certificates() {
-	out := map[string]string{}
+	m.file.Spec.Adopted.Certificates = map[string]string{}
 	for _, h := range m.Hosts {
-		add := func(cert, key string) {
-			if plainPath.MatchString(cert) && plainPath.MatchString(key) && cert != key {
-				out[path.Clean(cert)] = path.Clean(key)
-			}
-		}
-		add(h.kubelet[0], h.kubelet[1])
-		for _, s := range h.Services {
-			for cert, key := range keyFlags {
-				add(s.flags.One(cert), s.flags.One(key))
-			}
-			for _, c := range h.Confs {
-				if c.Path == s.flags.One("kubeconfig") && c.holds && plainPath.MatchString(c.Path) {
-					out[c.Path] = c.Path
-				}
-			}
-		}
+		maps.Copy(m.file.Spec.Adopted.Certificates, h.uses.Renewable())
 	}
-	m.file.Spec.Adopted.Certificates = out
 }

@@ -9,6 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/remote/sibling"
 	"quorate.dev/quorate/internal/util/finding"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/plain"
@@ -55,14 +59,14 @@ var (
 	}
 	withFile = []string{
 		"plan, status, etcd status, members and snapshot, kubeconfig, doctor refs",
-		"adding workers and control plane nodes: add them to spec.hosts; they are cloned from existing hosts",
+		"etcd restore and etcd recover; to several members only if control plane nodes can be added",
 		"renewing component certificates before they expire",
 		"rotate encryption-key, rotate service-account-key, rotate ca --extend",
 		"removing workers and control plane nodes: remove them from spec.hosts, but keep them in spec.adopted.hosts",
 	}
 	worksNot = []string{
 		"changing flags, etcd, runtimes or the CA's key on existing hosts: do this manually",
-		"etcd recover and restore, reset, token create",
+		"reset, token create",
 	}
 )
 
@@ -78,7 +82,31 @@ func (c Cluster) Report(refused error) Report {
 		return r
 	}
 	r.Supported, r.Works, r.WorksNot = true, slices.Concat(withFile, always), worksNot
+
+	roles := "workers and control plane nodes"
+	if why := c.preventsGrowth(); why != "" {
+		roles = "workers"
+		r.WorksNot = append([]string{"adding control plane nodes: " + why}, r.WorksNot...)
+	}
+	r.Works = slices.Insert(r.Works, 1, "adding "+roles+": add them to spec.hosts; they are cloned from existing hosts")
 	return r
+}
+
+// preventsGrowth returns why no etcd member can be added, or "".
+func (c Cluster) preventsGrowth() string {
+	if c.etcdVersion != "" && !release.EtcdLearners.In(c.etcdVersion) {
+		return "etcd " + c.etcdVersion + " has no learners; upgrade it first"
+	}
+	for _, h := range c.Hosts {
+		if h.runs(model.Etcd) && (etcd.OnLoopback(h.etcdClientURL().String()) || etcd.OnLoopback(h.etcdPeerURL().String())) {
+			return "etcd on " + h.Name + " listens only on loopback"
+		}
+		s, _ := h.Service("etcd")
+		if why := sibling.PreventsJoining(s.flags); why != "" {
+			return "etcd on " + h.Name + " has " + why
+		}
+	}
+	return ""
 }
 
 // Text returns the human-readable report.

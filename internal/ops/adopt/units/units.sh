@@ -41,6 +41,8 @@ done)"
 echo "$R"
 # shellcheck disable=SC2046 # one argument for each unit
 unit_files $(echo "$R" | cut -d' ' -f3 | sort -u)
+# shellcheck disable=SC2046
+[ -z "$(echo $R)" ] || inventory $(echo "$R" | cut -d' ' -f3 | sort -u)
 frame "dockershim"; echo "$R" | while read -r n _ u _; do [ "$n" != kubelet ] || { find_dockershim "$u"; echo "$dockershim"; }; done
 # Kubeconfigs in home directories, which administrators and their jobs use.
 frame "homes"; for f in /root/.kube/config /home/*/.kube/config; do [ -f "$f" ] && echo "$f"; done

@@ -12,6 +12,7 @@ import (
 	"math/big"
 	"net"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -62,7 +63,8 @@ func controlPlane(t *testing.T, name, address string, more map[string]string) ho
 	}
 	parts = append(parts, "file /etc/kubernetes/kube-controller-manager.env", file(t, "kube-controller-manager.env"),
 		"homes", "/root/.kube/config\n")
-	second := []string{"cert /etc/kubernetes/cert/ca.pem", more["ca"], "cert /etc/kubernetes/cert/kubernetes.pem", more["kubernetes"],
+	second := []string{"v2", "",
+		"cert /etc/kubernetes/cert/ca.pem", more["ca"], "cert /etc/kubernetes/cert/kubernetes.pem", more["kubernetes"],
 		"conf /root/.kube/config", "kind: Config\ncurrent-context: a\ncontexts: [{name: a, context: {cluster: c, user: u}}]\n" +
 			"clusters: [{name: c, cluster: {server: 'https://127.0.0.1:8443'}}]\nusers: [{name: u, user: {}}]\n",
 		"balancer /data/k8s/kube-nginx/kube-nginx.conf", file(t, "kube-nginx.conf"),
@@ -79,6 +81,7 @@ func controlPlane(t *testing.T, name, address string, more map[string]string) ho
 			parts = append(parts, part, text)
 		}
 	}
+	parts = append(parts, inventoryOf(t, parts)...)
 	f := hosttest.New(name)
 	f.Handle(func(_ context.Context, _ host.Cmd, stdin []byte) (host.Result, error) {
 		if bytes.Contains(stdin, []byte("CERTS='")) {
@@ -87,6 +90,29 @@ func controlPlane(t *testing.T, name, address string, more map[string]string) ho
 		return hosttest.Framed(stdin, parts...)
 	})
 	return f
+}
+
+// inventoryOf returns the inventory of the certificates and keys in the fake units.
+func inventoryOf(t *testing.T, parts []string) []string {
+	leaf := string(pkitest.SelfSigned(t, &x509.Certificate{SerialNumber: big.NewInt(7)}, pkitest.NewKey(t)))
+	sources := map[string]string{}
+	for i := 0; i < len(parts); i += 2 {
+		unit := strings.Replace(filepath.Base(parts[i]), ".env", ".service", 1)
+		for _, m := range regexp.MustCompile(`(--[a-z-]+)=(/\S+\.pem)`).FindAllStringSubmatch(parts[i+1], -1) {
+			sources[unit] += "ref " + m[1] + " " + m[2] + "\n"
+			if strings.HasSuffix(m[2], "-key.pem") {
+				sources[m[2]] = "has key\n"
+			} else if filepath.Base(m[2]) != "ca.pem" {
+				sources[m[2]] = leaf
+			}
+		}
+	}
+
+	frames := []string{"inventory begin", "", "inventory end", ""}
+	for id, text := range sources {
+		frames = append(frames, "inventory of "+id, text)
+	}
+	return frames
 }
 
 func TestReport(t *testing.T) {
@@ -155,6 +181,7 @@ func TestFindings(t *testing.T) {
 		"overrides": {"file /etc/systemd/system/kube-apiserver.service",
 			strings.Replace(unit, "--etcd-servers=", "--etcd-servers-overrides=/events#https://10.0.0.11:2383 --etcd-servers=", 1),
 			"its API server stores events in another etcd"},
+		"v2 store":     {"v2", `{"node": {"nodes": [{"key": "/flannel"}]}}`, "omit the keys in etcd's v2 store (/flannel)"},
 		"no key":       {"keys", "", "the key of /etc/kubernetes/cert/ca.pem was found on no host"},
 		"expired":      {"now", "2200000000\n", "expired on 2036-01-02"},
 		"expires soon": {"now", "2080000000\n", "expires on 2036-01-02"},

@@ -60,6 +60,11 @@ func cloneComponent(ctx context.Context, e remote.Env, r change.Request, v model
 	if err != nil {
 		return err
 	}
+	if left := pair.Leftovers(slices.Concat(files, units)); len(left) > 0 {
+		e.Say("warning: %s: the address of %s remains in %s; change it if it should be this host's", e.ID(), pair.From.Name,
+			strings.Join(left, ", "))
+	}
+	protectCAKey(e, u.Unit, files)
 	if err := remote.CreateUsersAndDirs(ctx, e, from.Dirs, slices.Concat(files, units)); err != nil {
 		return err
 	}
@@ -79,6 +84,15 @@ func cloneComponent(ctx context.Context, e remote.Env, r change.Request, v model
 	}
 	_, err = remote.Sh(ctx, e, "load "+unit, `systemctl daemon-reload; [ "$2" != enabled ] || systemctl enable -q "$1"`, unit, u.Written.Enabled)
 	return err
+}
+
+// protectCAKey keeps the CA key from being world-readable, unless the unit runs as a user that may depend on that.
+func protectCAKey(e remote.Env, u edit.Unit, files []host.File) {
+	for i, f := range files {
+		if f.Path == e.Goal.Layout.PKI.CA.Key && len(u.Setting("Service", "User")) == 0 {
+			files[i].Mode &^= 0o007
+		}
+	}
 }
 
 // setAPIServers sets the desired API servers in the cloned nginx configuration.

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
@@ -41,7 +42,8 @@ func (c *conns) begin(shared *pki.Shared) {
 	}
 }
 
-func (c *conns) etcd(ctx context.Context, h host.Host, at string, shared *pki.Shared) (*etcd.Client, error) {
+func (o *Observer) etcdAt(ctx context.Context, h host.Host, at string, shared *pki.Shared) (*etcd.Client, error) {
+	c := &o.dials
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.begin(shared)
@@ -58,6 +60,9 @@ func (c *conns) etcd(ctx context.Context, h host.Host, at string, shared *pki.Sh
 	config := c.tls
 	if name, _, err := net.SplitHostPort(at); err == nil && len(shared.EtcdCA.Key) > 0 { // otherwise quorate cannot renew it
 		config = pki.EvenIfExpired(config, name)
+	}
+	if o.File.Spec.EtcdListener(spec.EtcdClients).Plain {
+		config = nil
 	}
 	e, err := etcd.Connect(ctx, h, config, at)
 	if err == nil {
@@ -100,7 +105,7 @@ func (o *Observer) Etcd(ctx context.Context, h host.Host, shared *pki.Shared) (*
 	if err != nil {
 		return nil, err
 	}
-	return o.dials.etcd(ctx, h, at, shared)
+	return o.etcdAt(ctx, h, at, shared)
 }
 
 // API returns a client for the API server on a host.

@@ -36,7 +36,7 @@ func (o *Observer) queryUnlisted(ctx context.Context, v *observe.EtcdView, ob *o
 		if err != nil || u.Host == "" {
 			return
 		}
-		c, err := o.dials.etcd(ctx, through, u.Host, shared)
+		c, err := o.etcdAt(ctx, through, u.Host, shared)
 		if err != nil {
 			return
 		}

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -134,12 +135,16 @@ type Facts struct {
 	KubeletRoot      string            // the root directory in the kubelet's flags file, as kubeadm writes it; "" without that file
 	KubeletEmbedded  []byte            // a client certificate in the kubelet's kubeconfig, which the kubelet does not rotate
 	KubeletServing   []byte            // the serving certificate that it requested with serverTLSBootstrap
+
+	// Inventory is empty unless the cluster has hand-written units.
+	Inventory inventory.Inventory `json:"-"`
 }
 
 func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	f := Facts{Sums: map[string]string{}, Binaries: map[string]string{}, Stored: map[string]string{},
 		Services: map[model.Component]service.State{}, Files: map[string][]byte{}}
 	frames := f.takeFiles(answer)
+	f.readInventory(answer, at)
 	line := func(name string) string { s, _, _ := strings.Cut(frames[name], "\n"); return strings.TrimSpace(s) }
 	f.OS = strings.Trim(service.Pairs(frames["os"], "=")["PRETTY_NAME"], `"`)
 	f.Arch, f.Kernel, f.MachineID = line("arch"), line("kernel"), line("machine-id")

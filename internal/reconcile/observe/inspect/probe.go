@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeletconfig"
@@ -51,6 +52,9 @@ func render(at layout.Layout) string {
 	text = strings.Replace(text, "# @OVERRIDES@\n", service.OverridesScript+packageText+kubeletFilesText+kubeletSettingsText, 1)
 	text = strings.Replace(text, "@ROTATION@", component.HAProxyServers(at), 1)
 	text = strings.Replace(text, "@IMAGES@", component.ListImages(at), 1)
+	if at.Origins.Cloned(model.Kubelet) {
+		text = inventory.Script(at) + text
+	}
 	text = host.OldHost + service.DigestScript + service.DockerSocket + service.Redact + text
 	return at.Script("probe() {\n" + text + "\n}\noutput=$(probe)\nprintf '%s\\n' \"$output\"\n")
 }

@@ -48,7 +48,7 @@ func savedOriginal(e remote.Env, v model.Component) (original, error) {
 	if err != nil {
 		return original{}, err
 	}
-	tree := from.Select(neededPaths(e, v, u.Unit))
+	tree := from.Select(append(neededPaths(e, v, u.Unit), from.Needs[v.String()]...))
 	pair := pairWith(e, goal.Pair(from, e.Goal.Host(e.ID()).Node).From)
 	if v == model.Nginx {
 		at := e.Goal.Layout.Nginx

@@ -23,6 +23,7 @@ import (
 // companions lists the additional binaries that operators or a component use along with its own.
 var companions = map[model.Component]string{
 	model.Etcd: "etcdctl etcdutl", model.APIServer: "kubectl", model.Containerd: "containerd-shim-runc-v2 runc ctr crictl nerdctl",
+	model.Kubelet: "crictl",
 }
 
 //go:embed binaries.sh
@@ -100,7 +101,7 @@ func BinariesOf(ctx context.Context, e remote.Env, h host.Host, v model.Componen
 		return nil, host.Errorf(h.Name(), "its kubelet uses the container runtime at %s, and only containerd can be copied to another host: "+
 			"set the new host up manually, then run adopt again", by)
 	}
-	if why := preventsJoining(u.Flags()); v == model.Etcd && why != "" {
+	if why := PreventsJoining(u.Flags()); v == model.Etcd && why != "" {
 		return nil, host.Errorf(h.Name(), "%s has %s; change that manually, then apply again", e.Goal.Layout.Service(v), why)
 	}
 	command := `list "$@"`
@@ -135,8 +136,8 @@ func listBinaries(ctx context.Context, e remote.Env, h host.Host, command string
 	return out, nil
 }
 
-// preventsJoining describes an etcd flag that prevents adding members, or returns "".
-func preventsJoining(f edit.Flags) string {
+// PreventsJoining describes an etcd flag that prevents adding members, or returns "".
+func PreventsJoining(f edit.Flags) string {
 	switch forced := f.One("force-new-cluster"); {
 	case forced != "" && forced != "false": // usually left over from a recovery
 		return "--force-new-cluster, which makes etcd remove all other members the next time it starts"

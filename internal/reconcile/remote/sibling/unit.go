@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/clone"
 )
@@ -89,7 +90,8 @@ func OriginalOf(ctx context.Context, e remote.Env, v model.Component) (o origina
 	if o.Unit, err = remote.ReadUnit(ctx, o.Host, e.Goal.Layout.Service(v), v); err != nil {
 		return o, err
 	}
-	o.Files, o.Dirs, err = remote.Gather(ctx, o.Host, neededPaths(e, v, o.Unit.Unit))
+	used := e.Inventories[id].Components[v].Paths(inventory.File.IsRecognized)
+	o.Files, o.Dirs, err = remote.Gather(ctx, o.Host, append(neededPaths(e, v, o.Unit.Unit), used...))
 	return o, err
 }
 

@@ -4,18 +4,18 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/clone"
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/lists"
 )
-
-// readOnce are the components that read their kubeconfig only at startup.
-var readOnce = []model.Component{model.ControllerManager, model.Scheduler, model.Kubelet, model.KubeProxy}
 
 // renew reissues adopted certificates that expire soon, or whose CA is being replaced. A component with a certificate in its kubeconfig
 // is restarted, and so is a kubelet that reads its serving certificate only once. An API server that must restart has its own step.
@@ -35,78 +35,89 @@ func (s Issue) renew(ctx context.Context, e remote.Env, h *goal.Host) error {
 	if err != nil {
 		return host.Errorf(e.Host.Name(), "%w", err)
 	}
-	readers, err := kubeconfigReaders(ctx, e, h)
-	if err != nil {
-		return err
-	}
-	var others, confs []host.File
+	readers := startupReaders(e, h)
+	var exchanged []host.File
+	var units []string
 	for _, f := range files {
 		if len(readers[f.Path]) > 0 {
-			confs = append(confs, f)
-		} else {
-			others = append(others, f)
+			exchanged = append(exchanged, f)
+			units = lists.Add(units, readers[f.Path]...)
 		}
 	}
-	if err := remote.Write(ctx, e, others); err != nil {
+
+	reloaded := lists.Where(files, func(f host.File) bool { return len(readers[f.Path]) == 0 })
+	if len(files) > 0 && e.Inventory().LacksComponents() {
+		return host.Errorf(e.Host.Name(), "could not find out which components must restart for new certificates; apply again")
+	}
+	if err := remote.Write(ctx, e, reloaded); err != nil {
 		return err
 	}
-	kubelet := e.Goal.Layout.Service(model.Kubelet)
-	if len(others) == 0 || component.KubeletRereads(e.Goal.Base.Spec.Kubernetes.Version) ||
-		!slices.Contains(slices.Concat(slices.Collect(maps.Values(readers))...), kubelet) {
-		kubelet = ""
+	if err := exchange(ctx, e, exchanged, units); err != nil {
+		return err
 	}
-	for _, f := range confs {
-		if err := s.exchange(ctx, e, f, readers[f.Path]); err != nil {
-			return err
-		}
-		if slices.Contains(readers[f.Path], kubelet) {
-			kubelet = ""
-		}
-	}
-	if kubelet == "" && len(confs) == 0 {
-		return nil
-	}
-	// An observation does not count a process that has just started, so another step would start it again.
-	_, err = remote.Sh(ctx, e, "wait for the restarted components", `[ -z "$1" ] || systemctl try-restart --no-block "$1"; sleep 2`, kubelet)
-	return err
+	reportOtherReaders(e, files)
+	return nil
 }
 
-// kubeconfigReaders returns the adopted units of a host, keyed by the kubeconfig that they read at startup.
-func kubeconfigReaders(ctx context.Context, e remote.Env, h *goal.Host) (map[string][]string, error) {
+// startupReaders returns the adopted units of a host, by the certificates and keys that they read only at startup.
+func startupReaders(e remote.Env, h *goal.Host) map[string][]string {
 	readers := map[string][]string{}
 	if at := e.Goal.Layout; h.RenewsKubeletConf() && len(e.KubeletEmbedded) > 0 && !e.Shared.Replaced(e.KubeletEmbedded) {
 		readers[at.Kubelet.Kubeconfig] = []string{at.Service(model.Kubelet)} // a rotation has a step for that restart
 	}
-	for _, v := range e.Goal.ClonedUnits(model.HostID(h.Node.Name)) {
-		if !slices.Contains(readOnce, v) {
-			continue
+
+	for _, c := range inventory.Clients {
+		unit := e.Inventory().Components[c]
+		reloadsServing := c != model.Kubelet || component.KubeletRereads(e.Goal.Base.Spec.Kubernetes.Version)
+		for _, cred := range unit.Credentials {
+			if cred.InKubeconfig || !reloadsServing {
+				readers[cred.Path] = lists.Add(readers[cred.Path], unit.Name)
+				readers[cred.Key] = lists.Add(readers[cred.Key], unit.Name)
+			}
 		}
-		unit := e.Goal.Layout.Service(v)
-		u, err := remote.ReadUnit(ctx, e.Host, unit, v)
-		if err != nil {
-			return nil, err
-		}
-		conf := u.ResolvedFlags().One("kubeconfig")
-		readers[conf] = append(readers[conf], unit)
 	}
-	return readers, nil
+	return readers
 }
 
-// exchange replaces a kubeconfig and restarts its readers in a single script. A process that kept the old one would be rejected weeks
-// later.
-func (s Issue) exchange(ctx context.Context, e remote.Env, f host.File, units []string) error {
-	at := f.Path
-	f.Path += ".quorate"
-	if _, err := e.Host.WriteFiles(ctx, []host.File{f}); err != nil {
+// reportOtherReaders names the services that use a renewed certificate, and that quorate does not restart.
+func reportOtherReaders(e remote.Env, files []host.File) {
+	for _, s := range e.Inventory().Others {
+		for _, cred := range s.Credentials {
+			if slices.ContainsFunc(files, func(f host.File) bool { return f.Path == cred.Path }) {
+				e.Say("%s: %s uses the renewed %s, and was not restarted: make sure that it loads the new certificate", e.ID(), s, cred.Path)
+			}
+		}
+	}
+}
+
+// exchangeScript ends with a pause: an observation does not count a process that has just started, so another step would start it again.
+const exchangeScript = `k=$1/$(date -u +%Y%m%dT%H%M%SZ) units=$2; shift 2
+mkdir -p -m 700 "$k"
+for f; do mkdir -p "$k${f%/*}"; cp -p "$f" "$k$f"; done
+for f; do mv -f "$f.quorate" "$f"; done
+systemctl try-restart --no-block $units
+sleep 2
+echo "$k"`
+
+// exchange replaces files and restarts their readers in a single script. A process that kept the old ones would be rejected weeks later.
+func exchange(ctx context.Context, e remote.Env, files []host.File, units []string) error {
+	if len(files) == 0 {
+		return nil
+	}
+
+	paths := lists.Map(files, func(f host.File) string { return f.Path })
+	staged := lists.Map(files, func(f host.File) host.File { f.Path += ".quorate"; return f })
+	if _, err := e.Host.WriteFiles(ctx, staged); err != nil {
 		return err
 	}
-	kept, err := remote.ShDetached(ctx, e, "replace a kubeconfig", "renew", `conf=$1 k=$2/$(date -u +%Y%m%dT%H%M%SZ)$1; shift 2
-mkdir -p -m 700 "${k%"$conf"}"; mkdir -p "${k%/*}"; cp -p "$conf" "$k"
-mv -f "$conf.quorate" "$conf"
-systemctl try-restart --no-block "$@"
-echo "$k"`, append([]string{at, e.Goal.Layout.Own.Kept}, units...)...)
-	if err == nil {
-		e.Keep(at, kept)
+
+	args := append([]string{e.Goal.Layout.Own.Kept, strings.Join(units, " ")}, paths...)
+	kept, err := remote.ShDetached(ctx, e, "replace certificates", "renew", exchangeScript, args...)
+	if err != nil {
+		return err
 	}
-	return err
+	for _, path := range paths {
+		e.Keep(path, kept+path)
+	}
+	return nil
 }

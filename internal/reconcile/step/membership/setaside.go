@@ -56,6 +56,10 @@ func (s SetAside) Interim(c *model.Cluster) {
 var setAsideScript string
 
 func (s SetAside) Do(ctx context.Context, e remote.Env) error {
+	if err := forbidBootstrap(ctx, e); err != nil {
+		return err
+	}
+
 	at := e.Goal.Layout
 	services := []string{at.Unit(model.Etcd)}
 	for _, v := range StaleComponents(e.Have.Hosts[s.ID]) {
@@ -67,6 +71,24 @@ func (s SetAside) Do(ctx context.Context, e remote.Env) error {
 	}
 	e.Keep("etcd data", kept)
 	return nil
+}
+
+// forbidBootstrap keeps hand-written units that are about to lose their data from forming an empty cluster after a reboot.
+func forbidBootstrap(ctx context.Context, e remote.Env) error {
+	have := e.Have.Hosts[e.ID()]
+	if !e.Have.Origins.Cloned(model.Kubelet) || !have.Roles.Has(model.EtcdHost) || have.Components[model.Etcd].Disk.Is("") {
+		return nil
+	}
+
+	u, err := remote.ReadUnit(ctx, e.Host, e.Goal.Layout.Service(model.Etcd), model.Etcd)
+	if err != nil {
+		return err
+	}
+	to, err := u.Set("initial-cluster-state", "existing")
+	if err != nil {
+		return err
+	}
+	return remote.Write(ctx, e, u.Edited(to, false))
 }
 
 // StaleComponents returns the services that SetAside stops besides etcd.

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/reconcile/step/timer"
@@ -80,14 +81,18 @@ const SweptFiles = "keys, etcd data and configuration"
 // Sweep removes everything that quorate installed on a host for a cluster or, on an adopted host, the cluster's state. It can be repeated
 // after any interruption, and refuses a host of another cluster. The result is valid even if there is an error.
 func Sweep(ctx context.Context, h host.Host, at layout.Layout, cluster, podCIDR string, of model.Origin) (Swept, error) {
-	return clean(ctx, h, at, cluster, podCIDR, of, "clean")
+	return clean(ctx, h, at, cluster, podCIDR, of, inventory.Inventory{}, "clean")
 }
 
 // clean runs the cleanup script. mustGo lists what to destroy rather than back up: the digests of the cluster's key files, and the word
 // "data".
-func clean(ctx context.Context, h host.Host, at layout.Layout, cluster, podCIDR string, of model.Origin, mode string,
-	mustGo ...string) (Swept, error) {
-	text := "POD_CIDRS='" + strings.Join(lists.Map(spec.Ranges(podCIDR), netip.Prefix.String), " ") + "'\n" + cleanScript(at, of)
+func clean(ctx context.Context, h host.Host, at layout.Layout, cluster, podCIDR string, of model.Origin, inv inventory.Inventory,
+	mode string, mustGo ...string) (Swept, error) {
+	text := "POD_CIDRS='" + strings.Join(lists.Map(spec.Ranges(podCIDR), netip.Prefix.String), " ") + "'\n"
+	if at.Origins.Cloned(model.Kubelet) {
+		text += secretVariables(inv)
+	}
+	text += cleanScript(at, of)
 	output, err := host.Output(ctx, h, host.Script{What: mode, Text: text, Args: append([]string{cluster, mode}, mustGo...),
 		Unit: cleanUnit, Data: []string{at.Etcd.Data}})
 	var out Swept
@@ -122,7 +127,7 @@ func (s Clean) Do(ctx context.Context, e remote.Env) error {
 
 func cleanHost(ctx context.Context, e remote.Env, mode string, mustGo ...string) error {
 	swept, err := clean(ctx, e.Host, e.Goal.Layout, e.Goal.Want.Name, e.Goal.File.Spec.Network.PodCIDR,
-		e.Have.Hosts[e.ID()].Origin, mode, mustGo...)
+		e.Have.Hosts[e.ID()].Origin, e.Inventory(), mode, mustGo...)
 	switch {
 	case swept.Kept == "":
 	case len(mustGo) > 0:

@@ -13,13 +13,14 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // confined moves all of a script's paths into dir. Apart from dir/bin, the script finds only programs that work on files.
 func confined(t *testing.T, script, dir string) string {
 	tools := t.TempDir()
-	for name := range strings.FieldsSeq("cat cut date find grep mkdir mv rm rmdir sha256sum shred sort wc") {
+	for name := range strings.FieldsSeq("cat cut date find grep mkdir mv rm rmdir sha256sum shred sed sort timeout wc") {
 		if err := os.Symlink(testenv.Must(exec.LookPath(name)), filepath.Join(tools, name)); err != nil {
 			t.Fatal(err)
 		}
@@ -31,6 +32,7 @@ func confined(t *testing.T, script, dir string) string {
 		return strings.NewReplacer("'"+dir, "'"+dir, "'/", "'"+dir+"/", " /", " "+dir+"/").Replace(line)
 	})
 	script = strings.NewReplacer(" /root/.kube", " "+dir+"/root/.kube", " /home/*", " "+dir+"/home/*").Replace(script)
+	script = regexp.MustCompile(`(?m)^search=.*`).ReplaceAllLiteralString(script, "search="+dir+"/etc")
 	return regexp.MustCompile(`\bPATH=\S+`).ReplaceAllLiteralString(script, "PATH="+dir+"/bin:"+tools)
 }
 
@@ -50,10 +52,14 @@ func TestCleanUnits(t *testing.T) {
 		"kubernetes/kube-scheduler.kubeconfig": "client-key-data: x\n", "units/kube-etcd.service": "[Service]\n",
 		"units/web.service": "[Service]\n", "units/kube-apiserver.service.d/limits.conf": "[Service]\n",
 		"etcd/data/member/snap/db": "x", "etcd/wal/0-0.wal": "x", "etcd/wal/notes": "x",
+		"tls/member": pem, "tls/shared": pem, "tls/unused": pem, "etc/calico/client": pem, "kubernetes/at-rest": "kind: EncryptionConfig\n",
 		"bin/systemctl": "#!/bin/sh\n[ \"$1\" != is-active ]\n"} {
 		testenv.CreateFile(t, filepath.Join(dir, path), text, 0o700)
 	}
-	script := confined(t, cleanScript(at, model.FoundUnits), dir)
+	member, shared := inventory.File{Path: dir + "/tls/member", HasKey: true}, inventory.File{Path: dir + "/tls/shared", HasKey: true}
+	inv := inventory.Inventory{UsedElsewhere: []string{shared.Path}}
+	inv.Components[model.Etcd].Files = []inventory.File{member, shared}
+	script := secretVariables(inv) + confined(t, cleanScript(at, model.FoundUnits), dir)
 	run := func(args ...string) string {
 		cmd := exec.Command("sh", append([]string{"-s"}, args...)...)
 		cmd.Stdin = strings.NewReader(script)
@@ -62,7 +68,8 @@ func TestCleanUnits(t *testing.T) {
 	ca := fmt.Sprintf("%x", sha256.Sum256([]byte(pem+"ca")))
 	output := run("prod", "clean", ca, "data")
 	testenv.Contains(t, output, "kept "+dir+"/kept/", "destroyed 1 files with the cluster's keys", "destroyed etcd's data",
-		"left 2 files in "+dir+"/kept/", "with keys that still give access to the cluster")
+		"left 4 files in "+dir+"/kept/", "with keys that still give access to the cluster",
+		"/tls/shared, which has a key", "/tls/unused, which has a key", "/etc/calico/client, which has a key")
 	if again := run("prod", "clean", ca, "data"); !strings.Contains(again, "has no marker file") {
 		t.Errorf("the second run: %s", again)
 	}
@@ -73,7 +80,8 @@ func TestCleanUnits(t *testing.T) {
 		}
 		return err
 	})
-	want := []string{"bin/systemctl", "etcd/wal/notes", "kubernetes/audit-policy.yaml", "kubernetes/cert/ca.pem", "units/web.service"}
+	want := []string{"bin/systemctl", "etc/calico/client", "etcd/wal/notes", "kubernetes/audit-policy.yaml", "kubernetes/cert/ca.pem",
+		"tls/shared", "tls/unused", "units/web.service"}
 	if !slices.Equal(left, want) {
 		t.Errorf("left are %q, not %q", left, want)
 	}

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
@@ -76,6 +78,17 @@ func (s Drain) Interim(c *model.Cluster) {
 }
 
 func (s Drain) Do(ctx context.Context, e remote.Env) error {
+	err := s.evict(ctx, e)
+
+	// Another step may restart the API server that it uses.
+	disconnected := errors.As(err, new(*url.Error)) && !errors.Is(err, host.ErrUnreachable)
+	if disconnected && len(e.Have.Serving()) > 1 && time.Now().Before(e.Drain.Until) {
+		return remote.NotYet("%w", err)
+	}
+	return err
+}
+
+func (s Drain) evict(ctx context.Context, e remote.Env) error {
 	c, err := e.API(ctx)
 	if err != nil {
 		return err

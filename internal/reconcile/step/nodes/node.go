@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"time"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
@@ -147,6 +148,9 @@ func (s ConfigureNode) configure(ctx context.Context, e remote.Env, h *goal.Host
 		if err := remote.SetAPIEndpoint(ctx, e, c, h.Node.Name, h.Node.Address); err != nil { // first, because only the label is observed
 			return err
 		}
+		if err := cordonClone(ctx, e, h, c); err != nil {
+			return err
+		}
 		if err := c.LabelControlPlane(ctx, h.Node.Name, e.Goal.Artifacts.Versions.Kubernetes); err != nil {
 			return err
 		}
@@ -155,6 +159,22 @@ func (s ConfigureNode) configure(ctx context.Context, e remote.Env, h *goal.Host
 		return err
 	}
 	return c.Uncordon(ctx, h.Node.Name)
+}
+
+// cordonClone keeps pods off a new, cloned control plane node that is not a worker. A taint would also keep off a network plugin that was
+// never given the toleration.
+func cordonClone(ctx context.Context, e remote.Env, h *goal.Host, c *kubeapi.Client) error {
+	hasWorkers := slices.ContainsFunc(e.Goal.IDs(), func(id model.HostID) bool { return e.Goal.Host(id).Node.Worker })
+	if !e.Have.Origins.Cloned(model.Kubelet) || h.Origin.Found() || h.Node.Worker || !hasWorkers {
+		return nil
+	}
+
+	node, err := c.Node(ctx, h.Node.Name)
+	if err != nil || node.IsControlPlane() || node.RepelsPods() {
+		return err
+	}
+	e.Say("%s: cordoning it, because it does not have the role worker", h.Node.Name)
+	return c.SetUnschedulable(ctx, h.Node.Name, true)
 }
 
 // readyAgain waits until the kubelet of this version reports that its node is Ready. Only Ready nodes are drained, so that is expected

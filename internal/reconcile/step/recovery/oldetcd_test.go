@@ -197,6 +197,9 @@ func (o *oldEtcd) surveyFindsV2Keys() {
 		if o.restart(); err != nil || d.V2 != written || d.Index == 0 || d.Problem != "" {
 			o.t.Errorf("v2 keys were written: %t; the survey finds %+v, %v", written, d, err)
 		}
+		if data, err := etcd.V2Data(o.t.Context(), hosttest.Local("cp1"), o.at); err != nil || strings.Contains(data, "/coreos.com") != written {
+			o.t.Errorf("v2 keys were written: %t; the member serves %q, %v", written, data, err)
+		}
 		url := o.at.Etcd.ClientURL(layout.Loopback) + "/v2/keys/coreos.com/network/config?value=x"
 		testenv.Must(client.Do(testenv.Must(http.NewRequest(http.MethodPut, url, nil)))).Body.Close()
 	}

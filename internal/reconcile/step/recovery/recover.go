@@ -33,8 +33,15 @@ func recovering(ctx context.Context, e remote.Env, unit, doing, verb string, arg
 		if err != nil {
 			return "", err
 		}
-		pair := []string{u.ResolvedFlags().One("cert-file"), u.ResolvedFlags().One("key-file")} // for the temporary member
-		text, args = `SERVER_CERT=$1 SERVER_KEY=$2 PEER_CERT=$1 PEER_KEY=$2; shift 2`+"\n"+text, append(pair, args...)
+		flags, client := u.ResolvedFlags(), e.Goal.Layout.PKI.EtcdClient
+		pair := []string{cmp.Or(flags.One("cert-file"), client.Cert), cmp.Or(flags.One("key-file"), client.Key)} // for the temporary member
+		text = `SERVER_CERT=$1 SERVER_KEY=$2 PEER_CERT=$1 PEER_KEY=$2 CLIENT_CERT=$AT_ETCD_CLIENT_CERT CLIENT_KEY=$AT_ETCD_CLIENT_KEY
+shift 2
+` + text
+		args = append(pair, args...)
+	}
+	if e.Goal.Layout.Origins.Cloned(model.Etcd) {
+		text = "GUARD=" + guardPath(e.Goal.Layout) + "\n" + text
 	}
 	script := host.Script{What: doing, Text: recoverVerbs(e.Goal.Layout, text), Args: args, Unit: unit}
 	if verb == "stage" || verb == "keep" {
@@ -42,6 +49,18 @@ func recovering(ctx context.Context, e remote.Env, unit, doing, verb string, arg
 	}
 	out, err := host.Output(ctx, e.Host, script)
 	return out, remote.WithStderr(err)
+}
+
+// guardPath is the drop-in that guard_unit writes, and that the survivor keeps until it serves.
+func guardPath(at layout.Layout) string { return at.UnitPath(model.Etcd) + ".d/quorate-recovery.conf" }
+
+func removeGuard(ctx context.Context, e remote.Env) error {
+	if !e.Goal.Layout.Origins.Cloned(model.Etcd) {
+		return nil
+	}
+	_, err := remote.Sh(ctx, e, "remove etcd's temporary drop-in", `rm -f "$1"; rmdir "${1%/*}" 2>/dev/null || true; systemctl daemon-reload`,
+		guardPath(e.Goal.Layout))
+	return err
 }
 
 // recoverVerbs prefixes the text of recover.sh with the paths that it needs.

@@ -7,6 +7,7 @@ export ETCDCTL_API=3 # not the default before etcd 3.4
 bin=$AT_BIN data=$AT_ETCD_DATA record=$AT_RECOVERY copy=$AT_RESTORE
 [ -x $bin/etcdutl ] || bin=$AT_TOOLS
 old=$data/.quorate-old new=$data/.quorate-new staged=$data/.quorate-recovery
+old_log=$AT_ETCD_LOG/.quorate-old # only if --wal-dir is set
 
 die() {
 	echo "$1" >&2
@@ -28,6 +29,8 @@ etcd_stopped() {
 	fi
 	case $state in inactive | failed | unknown) ;; *) die "etcd is running here ($state)" ;; esac
 }
+
+separate_log() { [ "$AT_ETCD_LOG" != $data/member/wal ]; }
 
 # require_space DIR BYTES
 require_space() {
@@ -66,23 +69,29 @@ revision() { $bin/etcdutl snapshot status "$1" -w json 2>/dev/null | sed -n 's/.
 # fails, it copies the database without the WAL, and prints "bare".
 replay() {
 	[ -f $data/member/snap/db ] || die "there is no etcd data in $data"
-	require_space $data $(($(du -sb $data/member | cut -f 1) * 2))
+	require_space $data $(($(du -sbc $data/member $AT_ETCD_LOG/ 2>/dev/null | tail -n 1 | cut -f 1) * 2))
 	rm -rf $new
 	mkdir -p $new "${2%/*}"
 	rm -f "$2"
-	set -- "$1" "$2" $data/member/wal/*.wal
+	set -- "$1" "$2" $AT_ETCD_LOG/*.wal
 	if [ ! -f "$3" ]; then # without a WAL, etcd would bootstrap an empty cluster
 		cp $data/member/snap/db "$2"
 		echo bare
 		return
 	fi
 	cp -a $data/member $new/
+	if separate_log; then
+		rm -rf $new/member/wal
+		mkdir $new/member/wal
+		cp $AT_ETCD_LOG/*.wal $new/member/wal/ || die "etcd's write-ahead log cannot be copied to $new"
+	fi
 	tls="--cert-file=$SERVER_CERT --key-file=$SERVER_KEY --client-cert-auth --trusted-ca-file=$AT_ETCD_CA_CERT
 		--peer-cert-file=$PEER_CERT --peer-key-file=$PEER_KEY --peer-client-cert-auth --peer-trusted-ca-file=$AT_ETCD_CA_CERT"
-	ctl="$bin/etcdctl --endpoints=https://$IP_LOOPBACK:23790 --cacert=$AT_ETCD_CA_CERT --cert=$CLIENT_CERT --key=$CLIENT_KEY
+	ctl="$bin/etcdctl --endpoints=$SCHEME_ETCD://$IP_LOOPBACK:23790 --cacert=$AT_ETCD_CA_CERT --cert=$CLIENT_CERT --key=$CLIENT_KEY
 		--insecure-skip-tls-verify" # the server is started here, and an adopted certificate need not name loopback
-	$bin/etcd --name "$1" --data-dir $new --force-new-cluster --listen-client-urls https://$IP_LOOPBACK:23790 --advertise-client-urls https://$IP_LOOPBACK:23790 \
-		--listen-peer-urls https://$IP_LOOPBACK:23800 --initial-advertise-peer-urls https://$IP_LOOPBACK:23800 --initial-cluster "$1=https://$IP_LOOPBACK:23800" \
+	[ $SCHEME_ETCD = https ] || tls= ctl=${ctl%% --cacert*}
+	$bin/etcd --name "$1" --data-dir $new --force-new-cluster --listen-client-urls $SCHEME_ETCD://$IP_LOOPBACK:23790 --advertise-client-urls $SCHEME_ETCD://$IP_LOOPBACK:23790 \
+		--listen-peer-urls $SCHEME_ETCD://$IP_LOOPBACK:23800 --initial-advertise-peer-urls $SCHEME_ETCD://$IP_LOOPBACK:23800 --initial-cluster "$1=$SCHEME_ETCD://$IP_LOOPBACK:23800" \
 		--quota-backend-bytes 8589934592 $tls >$new/log 2>&1 &
 	pid=$! up=yes left=$((120 + $(stat -c %s $data/member/snap/db) / 4194304)) # a large database takes longer to open
 	# An alarm fails the health check. Listing the alarms goes through the log too.
@@ -115,7 +124,8 @@ stage() {
 		runs etcd --version
 		runs etcdctl version
 		from=$copy
-		[ "$(replay "$name" $copy)" = snapshot ] || { skip=--skip-hash-check && echo bare; }
+		how=$(replay "$name" $copy) || { rm -rf $new $copy; exit 1; }
+		[ "$how" = snapshot ] || { skip=--skip-hash-check && echo bare; }
 	fi
 	if [ -n "$skip" ] && ! output=$($bin/etcdutl snapshot status "$from" 2>&1); then
 		die "etcd's database is damaged, so restore a snapshot with quorate etcd restore: $(echo "$output" | grep -v '^{' | head -n 1)"
@@ -133,14 +143,22 @@ stage() {
 	rm -rf $new $copy
 }
 
+# move_log FROM TO
+move_log() { for f in "$1"/*.wal; do [ ! -f "$f" ] || { mkdir -p "$2" && mv --backup=numbered "$f" "$2/"; } || exit 1; done; }
+
 # place_log DIR: moves the staged write-ahead log to the directory that etcd's --wal-dir names, which may be on another disk.
-# A log that is already there is backed up.
+# The log of the replaced data waits beside it for keep. Any other is backed up.
 place_log() {
-	[ "$AT_ETCD_LOG" != $data/member/wal ] && [ -d "$1/member/wal" ] || return 0
-	k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)$AT_ETCD_LOG
-	for f in $AT_ETCD_LOG/*.wal; do [ ! -f "$f" ] || { mkdir -p "$k" && mv --backup=numbered "$f" "$k/"; }; done
+	separate_log && [ -d "$1/member/wal" ] || return 0
+	if [ -d $old/member ] && [ ! -d $old_log ]; then
+		mkdir -p $old_log.part
+		move_log $AT_ETCD_LOG $old_log.part
+		mv $old_log.part $old_log
+	fi
+	move_log $AT_ETCD_LOG "$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)$AT_ETCD_LOG"
 	mkdir -p $AT_ETCD_LOG
-	cp "$1"/member/wal/*.wal $AT_ETCD_LOG/
+	chown --reference="$1/member" $AT_ETCD_LOG/
+	cp -p "$1"/member/wal/*.wal $AT_ETCD_LOG/
 	flush $AT_ETCD_LOG
 	mv "$1/member/wal" "$1/wal"
 }
@@ -152,14 +170,23 @@ hand_over() {
 	chown -R --reference=$data/ "$1"
 }
 
+# guard_unit: keeps an adopted unit from bootstrapping an empty cluster, should the host reboot in the middle of a swap.
+guard_unit() {
+	[ -n "${GUARD:-}" ] || return 0
+	(umask 022 && mkdir -p "${GUARD%/*}" && printf '[Unit]\nConditionPathExists=%s\n' $data/member >"$GUARD")
+	flush "$GUARD"
+}
+
 # swap ID: replaces etcd's data with the staged data.
 swap() {
 	grep -q "\"id\":\"$1\"" $record || die "another recovery is recorded here"
 	etcd_stopped
 	[ -d "$staged-$1/member" ] || exit 0
 	hand_over "$staged-$1/member"
+	if separate_log && [ -d $AT_ETCD_LOG ]; then require_space $AT_ETCD_LOG 67108864; fi
 	if [ -d $data/member ]; then
 		[ ! -d $old/member ] || die "$old holds older data; move it away first"
+		guard_unit
 		mkdir -p $old
 		mv $data/member $old/member
 		flush $data
@@ -178,6 +205,8 @@ keep() {
 	at=$k
 	while [ -e "$at$data/member" ]; do n=$((n + 1)) at=$k-$n; done
 	mkdir -p "$at$data"
+	move_log $old_log "$at$AT_ETCD_LOG"
+	[ ! -d $old_log ] || rmdir $old_log
 	mv $old/member "$at$data/"
 	rmdir $old
 	echo "$at$data"

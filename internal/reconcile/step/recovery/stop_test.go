@@ -127,3 +127,32 @@ func TestSwapBesideAPod(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+// The replaced data stays with its own log, even if the new log has the same name and its first copy fails. Meanwhile, etcd cannot start.
+func TestInterruptedSwapKeepsTheSeparateLog(t *testing.T) {
+	dir, at := t.TempDir(), layout.Systemd()
+	at.Kubelet.Manifests, at.Own.Recovery, at.Own.Kept, at.Own.Bootstrapped = dir+"/none", dir+"/recovery", dir+"/kept", dir+"/marker"
+	at.Etcd.Data, at.Etcd.Log = dir+"/data", dir+"/log"
+	for path, text := range map[string]string{"recovery": `{"id":"x"}`, "data/.quorate-recovery-x/member/wal/0.wal": "new",
+		"data/member/snap/db": "old", "log/0.wal": "old"} {
+		testenv.CreateFile(t, filepath.Join(dir, path), text, 0o600)
+	}
+	command := func(prelude string, args ...string) *exec.Cmd {
+		cmd := exec.Command("sh", append([]string{"-s", "--"}, args...)...)
+		cmd.Stdin = strings.NewReader(recoverVerbs(at, "GUARD="+dir+"/guard\nsystemctl() { echo inactive; }\n"+prelude+recoverScript))
+		return cmd
+	}
+
+	if command("cp() { echo partial >$AT_ETCD_LOG/0.wal; return 1; }\n", "swap", "x").Run() == nil {
+		t.Fatal("the swap has ignored a failed copy")
+	}
+	testenv.Contains(t, string(testenv.ReadFile(t, dir+"/guard")), "ConditionPathExists="+at.Etcd.Member())
+
+	testenv.Run(t, command("", "swap", "x"))
+	kept := strings.TrimSpace(string(testenv.Run(t, command("", "keep"))))
+	for path, want := range map[string]string{dir + "/log/0.wal": "new", kept + "/member/snap/db": "old", kept + "/../log/0.wal": "old"} {
+		if got := string(testenv.ReadFile(t, path)); got != want {
+			t.Errorf("%s: got %q, want %q", path, got, want)
+		}
+	}
+}

@@ -23,7 +23,8 @@ var kubelet = traits{
 		return "running, but not registered"
 	},
 	runs: func(h, want *model.Host) {
-		if !precond.UsesExternalLB(h.Via, want.Via) {
+		hasOwnRoute := want.AnyRoute && !h.Via.Is(model.Route{})
+		if !hasOwnRoute && !precond.UsesExternalLB(h.Via, want.Via) {
 			h.Via = want.Via
 		}
 		if !precond.StandsAlone(h, want) {

@@ -1,0 +1,122 @@
+package units
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"regexp"
+	"strings"
+
+	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/edit"
+	"quorate.dev/quorate/internal/node/host"
+)
+
+// etcd's own defaults.
+const (
+	defaultClientURL = "http://localhost:2379"
+	defaultPeerURL   = "http://localhost:2380"
+)
+
+// readEtcdConfigs replaces the flags of each etcd that has --config-file with the settings in that file, as etcd does.
+func (h *Host) readEtcdConfigs(ctx context.Context, from host.Host) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+
+	for i, s := range h.Services {
+		path := s.Flag("config-file")
+		if !isEtcd(s) || path == "" {
+			continue
+		}
+
+		text, err := from.ReadFile(ctx, path)
+		if err == nil {
+			h.Services[i].flags, err = configFlags(path, string(text))
+		}
+		if err != nil {
+			h.Problem = "read " + path + ": " + host.Reason(err, from.Name())
+		}
+	}
+}
+
+func configFlags(path, text string) (edit.Flags, error) {
+	args := []string{"--config-file=" + path}
+	toFlag := strings.NewReplacer("client-transport-security-", "", "peer-transport-security-", "peer-")
+
+	_, err := edit.ReplaceScalars(text, func(keys []string, value string) string {
+		if value != "" && value != "null" && value != "~" {
+			args = append(args, "--"+toFlag.Replace(strings.Join(keys, "-"))+"="+value)
+		}
+		return value
+	})
+	return edit.ReadArguments(args), err
+}
+
+func (h Host) etcdClientURL() *url.URL {
+	return preferredURL(cmp.Or(h.flag("etcd", "advertise-client-urls"), defaultClientURL))
+}
+
+func (h Host) etcdPeerURL() *url.URL {
+	return preferredURL(cmp.Or(h.flag("etcd", "initial-advertise-peer-urls"), h.flag("etcd", "listen-peer-urls"), defaultPeerURL))
+}
+
+// preferredURL returns the first URL in a list that is not on loopback, or else the last.
+func preferredURL(list string) *url.URL {
+	best := &url.URL{}
+	for text := range strings.SplitSeq(list, ",") {
+		if u, err := url.Parse(text); err == nil && (best.Host == "" || etcd.OnLoopback(best.String())) {
+			best = u
+		}
+	}
+	return best
+}
+
+// etcdData returns "" if the member's flags are not known.
+func (h Host) etcdData() string {
+	s, ok := h.Service("etcd")
+	if !ok || s.Problem != "" {
+		return ""
+	}
+	return edit.Resolve(s.dir, cmp.Or(s.Flag("data-dir"), cmp.Or(s.Flag("name"), "default")+".etcd"))
+}
+
+// etcdClient returns the certificate with which the host queries its member. If the API server has none for that, another stands in.
+func (h Host) etcdClient() layout.Pair {
+	api, _ := h.Service("kube-apiserver")
+	member, _ := h.Service("etcd")
+	return cmp.Or(
+		layout.Pair{Cert: api.Flag("etcd-certfile"), Key: api.Flag("etcd-keyfile")},
+		layout.Pair{Cert: member.Flag("cert-file"), Key: member.Flag("key-file")},
+		layout.Pair{Cert: api.Flag("kubelet-client-certificate"), Key: api.Flag("kubelet-client-key")},
+		layout.Pair{Cert: api.Flag("tls-cert-file"), Key: api.Flag("tls-private-key-file")})
+}
+
+var plainURL = regexp.MustCompile(`^https?://[][A-Za-z0-9.:-]+$`)
+
+// etcdRequest returns the arguments of etcd.V2Function for the host's member, or nil.
+func (h Host) etcdRequest() []string {
+	at, client := h.etcdClientURL().String(), h.etcdClient()
+	if !h.runs(model.Etcd) || !plainURL.MatchString(at) || !plainPath.MatchString(client.Cert+client.Key) {
+		return nil
+	}
+	return []string{at, client.Cert, client.Key}
+}
+
+// etcdListeners records how etcd is reached.
+func (m *maker) etcdListeners() {
+	a := m.file.Spec.Adopted
+	record := func(whom string, u *url.URL) {
+		if u.Scheme == "http" {
+			a.EtcdWithoutTLS = append(a.EtcdWithoutTLS, whom)
+		}
+		if etcd.OnLoopback(u.String()) {
+			a.EtcdOnLoopback = append(a.EtcdOnLoopback, whom)
+		}
+	}
+
+	record(spec.EtcdClients, m.first.etcdClientURL())
+	record(spec.EtcdPeers, m.first.etcdPeerURL())
+}

@@ -1,0 +1,73 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki/inventory"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote/sibling"
+	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/plain"
+)
+
+// checkMemberUnits refuses a plan in which members join a hand-written etcd that does not allow that. In a recovery, all but one rejoin.
+func (c *Change) checkMemberUnits(context.Context) {
+	ob := c.Seen
+	if !ob.Have.Origins.Cloned(model.Kubelet) {
+		return
+	}
+
+	members := lists.Where(ob.Goal.IDs(), func(id model.HostID) bool { return ob.Goal.Host(id).Node.Etcd })
+	joins := slices.ContainsFunc(members, func(id model.HostID) bool { return ob.Have.Hosts[id].Components[model.Etcd].Disk.Is("") })
+	if ob.Goal.Recovery != nil {
+		joins = len(members) > 1
+	}
+
+	if !joins {
+		return
+	}
+
+	refuse := func(id model.HostID, problem model.Problem) {
+		c.refuse(plan.Refused{Step: plan.About{Kind: "etcd-unit", Host: id, Title: "let etcd members join"}, Err: plan.OperatorError{Err: problem}})
+	}
+	if at := ob.Goal.Layout.Etcd; at.Clients.OnLoopback || at.Peers.OnLoopback {
+		refuse(members[0], model.Problemf("etcd listens only on loopback (spec.adopted.etcdOnLoopback)").WithFix("list one control plane "+
+			"node in the file; or make etcd listen on the host's address, run `etcdctl member update`, and adopt the cluster again"))
+		return
+	}
+	for _, id := range ob.Have.Critical() {
+		flags := ob.Facts[id].EtcdFlags
+		if why := sibling.PreventsJoining(flags); flags != nil && why != "" {
+			refuse(id, model.Problemf("%s has %s", ob.Goal.Layout.Service(model.Etcd), why).
+				WithFix("change that manually, then run the same command again"))
+		}
+	}
+}
+
+// noteOtherServices names the services that depend on the cluster, if a plan adds or removes hosts without regard to them.
+func (c *Change) noteOtherServices(context.Context) {
+	ob := c.Seen
+	joinsOrLeaves := func(id model.HostID) bool {
+		h := ob.Have.Hosts[id]
+		return h.Binaries.Is("") || (h.Roles == 0 && h.Clean.Is(false))
+	}
+	if !c.proceeds() || !slices.ContainsFunc(ob.Have.IDs(), joinsOrLeaves) {
+		return
+	}
+
+	var hosts lists.Groups[string, string]
+	for _, id := range ob.IDs() {
+		for _, s := range ob.Facts[id].Inventory.Others {
+			if s.Name != inventory.CNI {
+				hosts.Add(plain.Line(s.Name), string(id))
+			}
+		}
+	}
+	for name, on := range hosts.All() {
+		c.note(fmt.Sprintf("%s on %s uses the cluster's CA or etcd, and is left alone: set it up on any new host that needs it, "+
+			"and update any server addresses in it", name, lists.Abridge(on, ", ", 5)))
+	}
+}

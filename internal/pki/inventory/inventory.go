@@ -1,0 +1,127 @@
+package inventory
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// Inventory is what the services of one host use.
+type Inventory struct {
+	Components [model.NumComponents]Service
+	// Others are the remaining services that have a certificate from one of the cluster's CAs, or the address of its etcd.
+	Others []Service
+	// UsedElsewhere are the secret files of all services but the Core components, whether or not they are among Others.
+	UsedElsewhere []string
+	// Hosts is the host's /etc/hosts.
+	Hosts string
+	// Incomplete means that the search has failed or reached a limit.
+	Incomplete bool
+}
+
+// CNI is the name of the Service that stands for the configuration of the network plugin.
+const CNI = "CNI"
+
+// Service is a unit and what it uses.
+type Service struct {
+	Name        string
+	Files       []File // each comes after one that refers to it
+	Credentials []Credential
+
+	servers []string
+}
+
+func (s Service) String() string {
+	if s.Name == CNI {
+		return "the network plugin"
+	}
+	return s.Name
+}
+
+// Paths returns the paths of the files that match.
+func (s Service) Paths(match func(File) bool) []string {
+	return lists.Map(lists.Where(s.Files, match), func(f File) string { return f.Path })
+}
+
+// File describes a file.
+type File struct {
+	Path       string
+	Certs      []byte // as PEM; of a kubeconfig, the CAs that it embeds
+	Kubeconfig []byte // its text without secrets, if it is one
+	HasKey     bool   // a private key in PEM format
+
+	hasSecret bool // an embedded key, a token or an encryption key
+	hasKind   bool // it is a Kubernetes configuration file
+	isUnit    bool // it is a unit file, a drop-in or an environment file
+}
+
+// IsSecret reports whether the file has a private key, a token or an encryption key.
+func (f File) IsSecret() bool { return f.HasKey || f.hasSecret }
+
+// IsRecognized reports whether the file is known to be configuration, as opposed to something that its service may write.
+func (f File) IsRecognized() bool {
+	return !f.isUnit && (f.IsSecret() || f.hasKind || len(f.Certs)+len(f.Kubeconfig) > 0)
+}
+
+// IsUnit reports whether systemd reads the file.
+func (f File) IsUnit() bool { return f.isUnit }
+
+// Credential is a certificate that a service presents.
+type Credential struct {
+	Path string
+	PEM  []byte
+	// Key is the path of its key, which equals Path for a kubeconfig that embeds both. It is empty if the key was not found, or shares a
+	// PEM file with the certificate.
+	Key string
+	// InKubeconfig means that a kubeconfig embeds or names it.
+	InKubeconfig bool
+}
+
+// Clients are the components that use the API through a kubeconfig, which they read only at startup.
+var Clients = []model.Component{model.ControllerManager, model.Scheduler, model.Kubelet, model.KubeProxy}
+
+// Core are the components of Kubernetes, and etcd.
+var Core = append([]model.Component{model.Etcd, model.APIServer}, Clients...)
+
+// Services returns the components, followed by the other services.
+func (inv Inventory) Services() []Service { return slices.Concat(inv.Components[:], inv.Others) }
+
+// CoreFiles returns the files of the Core components, each once.
+func (inv Inventory) CoreFiles() (all []File) {
+	for _, c := range Core {
+		for _, f := range inv.Components[c].Files {
+			if !slices.ContainsFunc(all, func(other File) bool { return other.Path == f.Path }) {
+				all = append(all, f)
+			}
+		}
+	}
+	return all
+}
+
+var plainPath = regexp.MustCompile(`^(/[A-Za-z0-9_.@+-]+)+$`)
+
+// IsPlain reports whether scripts can use a path without quotes.
+func IsPlain(path string) bool { return plainPath.MatchString(path) }
+
+// Renewable maps the certificates that quorate can replace to their keys. Their components reload them, or restart without an outage.
+func (inv Inventory) Renewable() map[string]string {
+	keys := map[string]string{}
+	for _, c := range Core {
+		for _, cred := range inv.Components[c].Credentials {
+			takesEffect := !cred.InKubeconfig || slices.Contains(Clients, c)
+			if takesEffect && IsPlain(cred.Path) && IsPlain(cred.Key) {
+				keys[cred.Path] = cred.Key
+			}
+		}
+	}
+	return keys
+}
+
+// Rotates reports whether it is a certificate that the kubelet rotates.
+func (c Credential) Rotates() bool { return c.Key == "" && strings.HasSuffix(c.Path, "-current.pem") }
+
+// LacksComponents reports whether the search has failed before it was done with the components, which come first.
+func (inv Inventory) LacksComponents() bool { return inv.Incomplete && len(inv.CoreFiles()) == 0 }

@@ -1,0 +1,24 @@
+package inspect
+
+import (
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/pki/inventory"
+)
+
+// readInventory also adds the certificates that the goal did not ask for, because it learns of them only from this probe.
+func (f *Facts) readInventory(answer host.Reply, at layout.Layout) {
+	f.Inventory = inventory.Parse(answer, at.Service)
+	renewable := f.Inventory.Renewable()
+
+	for _, file := range f.Inventory.CoreFiles() {
+		cert := file.Certs
+		if file.Kubeconfig != nil {
+			cert = confCert(file.Path, file.Kubeconfig)
+			f.Trusted[file.Path] = trustedCAs(file.Kubeconfig)
+		}
+		if f.Files[file.Path] == nil && renewable[file.Path] != "" {
+			f.Files[file.Path] = cert
+		}
+	}
+}

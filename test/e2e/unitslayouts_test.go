@@ -1,0 +1,154 @@
+//go:build lab
+
+package e2e
+
+import (
+	"crypto/tls"
+	"strings"
+	"testing"
+
+	"quorate.dev/quorate/internal/config/spec"
+)
+
+// otherConventions moves the scheduler's settings into a file, and etcd's certificates and the encryption key out of /etc/kubernetes. It
+// adds a name that only the hosts file resolves, and a service with a certificate from the cluster's CA. $1 is the host's address.
+const otherConventions = `set -e; cd /etc/systemd/system
+mkdir -p /srv/k8s /srv/agent
+mv /etc/kubernetes/kube-scheduler.kubeconfig /srv/k8s/login
+mv /etc/kubernetes/cert/etcd*.pem /etc/kubernetes/encryption-config.yaml /srv/k8s/
+cp /srv/k8s/etcd*.pem /srv/agent/
+echo '{apiVersion: kubescheduler.config.k8s.io/v1, kind: KubeSchedulerConfiguration, clientConnection: {kubeconfig: /srv/k8s/login}}' |
+	sed '1i ---' >/srv/k8s/scheduler
+sed -i "s,--kubeconfig [^ ]*,--config=/srv/k8s/scheduler,; s,0\.0\.0\.0,$1," kube-scheduler.service
+sed -i 's,/etc/kubernetes/cert/etcd,/srv/k8s/etcd,; s,/etc/kubernetes/encr,/srv/k8s/encr,' kube-etcd.service kube-apiserver.service
+printf '%s\n' '[Service]' 'ExecStart=/bin/sleep infinity' 'Environment=CERT=/srv/agent/etcd.pem KEY=/srv/agent/etcd-key.pem' \
+	'[Install]' 'WantedBy=multi-user.target' >agent.service
+echo "$1 images.example" >>/etc/hosts
+chmod 644 /etc/kubernetes/cert/ca-key.pem
+/opt/k8s/bin/kubectl wait --for=create node/cp1
+/opt/k8s/bin/kubectl cordon cp1
+systemctl daemon-reload; systemctl enable -q --now agent
+systemctl kill -s KILL kube-apiserver; systemctl restart kube-etcd; systemctl restart kube-apiserver kube-scheduler kube-controller-manager`
+
+// testUnitsConventions takes a cluster that follows none of quorate's conventions through its whole life.
+func testUnitsConventions(t *testing.T, c *cluster) {
+	t.Setenv("MASTER_KUBELET", "yes")
+	t.Setenv("SAME_SUBJECT", "yes")
+	c.foreign(t, "binary.sh", "cp1", "w1")
+	c.on(t, "cp1", otherConventions, c.address(t, "cp1"))
+	c.pipe(t, "w1", c.on(t, "cp1", "tar -C /etc/kubernetes/cert -c ca-key.pem sa.pem sa-key.pem | base64"),
+		"base64 -d | tar -C /etc/kubernetes/cert -x")
+	c.schedulesPod(t, "first")
+
+	file := c.adoptInto(t, "The first plan is empty", "it has the CA key", "has mode 644", "agent.service uses the cluster's CA")
+	if strings.Count(file, "- worker") != 1 {
+		t.Errorf("only w1 should be a worker:\n%s", file)
+	}
+
+	t.Log("all certificates expire, and the file lists none of them")
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Adopted.Certificates = nil })
+	cas := []tls.Certificate{c.authority(t, "cp1", "/etc/kubernetes/cert/ca", ".pem", "-key.pem")}
+	c.expire(t, "cp1", cas, "/etc/kubernetes", "/srv/k8s", "/srv/agent")
+	c.expire(t, "w1", cas, "/etc/kubernetes")
+	c.powerCut(t)
+	c.smoothly(t, "apply")
+	c.schedulesPod(t, "renewed")
+	run(t, c.dir, "status").want(t, 1).says(t, "agent.service uses (/srv/agent/etcd.pem) expired")
+	c.edit(t, func(f *spec.Cluster) {
+		f.Spec.Adopted.Certificates = map[string]string{"/srv/agent/etcd.pem": "/srv/agent/etcd-key.pem"}
+	})
+	c.smoothly(t, "apply").says(t, "agent.service uses the renewed")
+	run(t, c.dir, "status").want(t, 0)
+
+	t.Log("from one control plane node to three")
+	c.joins(t, "cp2", spec.RoleControlPlane)
+	c.joins(t, "cp3", spec.RoleControlPlane)
+	c.smoothly(t, "apply").says(t, "agent.service on cp1 uses")
+	c.on(t, "cp2", `getent hosts images.example && [ "$(stat -c %a /etc/kubernetes/cert/ca-key.pem)" = 640 ]`)
+	if got := c.on(t, "cp1", handKubectl, "get", "nodes", "--field-selector=spec.unschedulable=false", "-o", "name"); got != "node/w1" {
+		t.Errorf("schedulable: %s", got)
+	}
+	c.schedulesPod(t, "grown")
+
+	c.restoresInPlace(t)
+
+	t.Log("two members lose their data")
+	for _, h := range []string{"cp2", "cp3"} {
+		c.on(t, h, "systemctl stop kube-etcd; rm -r /data/k8s/etcd/data/member /data/k8s/etcd/wal/*")
+	}
+	if r := c.smoothly(t, "etcd", "recover"); strings.Contains(r.out+r.err, "etcd does not start with this data") {
+		t.Error("the write-ahead log was not replayed")
+	}
+	c.runs(t, "cp1", "restored", 1, "w1")
+	c.schedulesPod(t, "recovered")
+
+	t.Log("from three to one")
+	c.on(t, "cp2", "cp /srv/k8s/etcd-key.pem /root/spare")
+	c.leaves(t, "cp2")
+	c.leaves(t, "cp3")
+	c.smoothly(t, "apply").says(t, "/root/spare, which has a key")
+	c.hasNone(t, "cp2", `grep -rlE 'PRIVATE KEY|client-key-data|secret:' /srv /etc/kubernetes || true`)
+	c.schedulesPod(t, "shrunk")
+}
+
+// testUnitsPlainEtcd has an etcd without any flags, which listens on loopback without TLS.
+func testUnitsPlainEtcd(t *testing.T, c *cluster) {
+	t.Setenv("ETCD_DEFAULTS", "yes")
+	c.foreign(t, "binary.sh", "cp1", "w1")
+	c.adoptInto(t, "The first plan is empty", "without certificates")
+	run(t, c.dir, "status").want(t, 0)
+	run(t, c.dir, "doctor").want(t, 0)
+	run(t, c.dir, "etcd", "snapshot", "save").want(t, 0)
+
+	c.restoresInPlace(t)
+
+	b := c.startBucket(t)
+	c.backUpTo(t, b)
+	c.smoothly(t, "apply")
+	b.hasBackup(t)
+
+	c.joins(t, "cp2", spec.RoleControlPlane)
+	c.plan(t).want(t, 3).says(t, "etcd listens only on loopback")
+
+	admin := c.on(t, "cp1", "cat /root/.kube/config")
+	c.power(t, "cp1", false)
+	c.leaves(t, "cp1")
+	c.smoothly(t, b.command("restore", "prod")...)
+	c.pipe(t, "cp2", admin, "mkdir -p /root/.kube; cat >/root/.kube/config")
+	c.on(t, "cp2", handKubectl, "scale", "deployment", "restored", "--replicas=2")
+	c.runs(t, "cp2", "restored", 2, "w1")
+}
+
+// restoresInPlace restores a snapshot on the existing hosts, and kills quorate on the way.
+func (c *cluster) restoresInPlace(t *testing.T) {
+	t.Helper()
+	c.on(t, "cp1", handKubectl, "create", "secret", "generic", "before")
+	c.saveWithKeys(t, "backup.db")
+	c.on(t, "cp1", handKubectl, "create", "secret", "generic", "after")
+
+	c.beginTo(t, "etcd", "restore", "backup.db").killedAfter(t, "swap-data")
+	c.smoothly(t, "etcd", "restore", "backup.db")
+
+	c.nothingToDo(t)
+	if got := c.on(t, "cp1", handKubectl, "get", "secrets", "-o", "name"); got != "secret/before" {
+		t.Errorf("the restored Secrets are %q", got)
+	}
+	c.schedulesPod(t, "restored")
+}
+
+// smoothly runs a command that must succeed without a failed step.
+func (c *cluster) smoothly(t *testing.T, args ...string) result {
+	t.Helper()
+	r := run(t, c.dir, append(args, "--yes", "-f", c.File)...).want(t, 0)
+	t.Log(r.out, r.err)
+	if strings.Contains(r.out+r.err, "FAILED") {
+		t.Errorf("a step of %s has failed", args)
+	}
+	return r
+}
+
+func (c *cluster) schedulesPod(t *testing.T, name string) {
+	t.Helper()
+	c.on(t, "cp1", handKubectl, "create", "deployment", name, "--image="+c.on(t, "w1", printPauseImage))
+	c.runs(t, "cp1", name, 1, "w1")
+}
