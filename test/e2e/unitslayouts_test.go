@@ -70,7 +70,7 @@ func testUnitsConventions(t *testing.T, c *cluster) {
 	}
 	c.schedulesPod(t, "grown")
 
-	c.restoresInPlace(t)
+	c.restoresUnitsInPlace(t)
 
 	t.Log("two members lose their data")
 	for _, h := range []string{"cp2", "cp3"} {
@@ -100,7 +100,7 @@ func testUnitsPlainEtcd(t *testing.T, c *cluster) {
 	run(t, c.dir, "doctor").want(t, 0)
 	run(t, c.dir, "etcd", "snapshot", "save").want(t, 0)
 
-	c.restoresInPlace(t)
+	c.restoresUnitsInPlace(t)
 
 	b := c.startBucket(t)
 	c.backUpTo(t, b)
@@ -119,8 +119,8 @@ func testUnitsPlainEtcd(t *testing.T, c *cluster) {
 	c.runs(t, "cp2", "restored", 2, "w1")
 }
 
-// restoresInPlace restores a snapshot on the existing hosts, and kills quorate on the way.
-func (c *cluster) restoresInPlace(t *testing.T) {
+// restoresUnitsInPlace restores a snapshot on the existing hosts, and kills quorate on the way.
+func (c *cluster) restoresUnitsInPlace(t *testing.T) {
 	t.Helper()
 	c.on(t, "cp1", handKubectl, "create", "secret", "generic", "before")
 	c.saveWithKeys(t, "backup.db")
