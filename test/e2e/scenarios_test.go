@@ -114,8 +114,9 @@ var scenarios = []scenario{
 	{"adopt-joined", inRelease, 100, hosts(1, 2), nil, testAdoptJoined, adoption},
 	{"adopt-keep", inRelease, 50, hosts(1, 0), nil, testKeepAdopted, maintenance},
 	{"units-ca-key", inRelease, 80, hosts(2, 0), nil, testConvertUnitsCAKey, handWritten},
-	{"units-conventions", inRelease, 420, hosts(3, 1), nil, testUnitsConventions, handWritten},
+	{"units-conventions", inRelease, 650, hosts(3, 1), nil, testUnitsConventions, handWritten},
 	{"units-plain-etcd", inRelease, 150, hosts(2, 1), nil, testUnitsPlainEtcd, handWritten},
+	{"units-expired-by-name", inRelease, 80, hosts(1, 1), nil, testUnitsExpiredByName, handWritten},
 	{"units-expired", inRelease, 60, hosts(1, 1), nil, testExpiredUnits, handWritten},
 
 	// What worked before a change works after it: operators' mistakes, and PostgreSQL under writes.

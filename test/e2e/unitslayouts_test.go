@@ -91,13 +91,16 @@ func testUnitsConventions(t *testing.T, c *cluster) {
 	c.schedulesPod(t, "shrunk")
 }
 
-// testUnitsPlainEtcd has an etcd without any flags, which listens on loopback without TLS.
+// testUnitsPlainEtcd has an etcd without any flags, which listens on loopback without TLS. Its host lacks etcdutl.
 func testUnitsPlainEtcd(t *testing.T, c *cluster) {
 	t.Setenv("ETCD_DEFAULTS", "yes")
 	c.foreign(t, "binary.sh", "cp1", "w1")
+	c.on(t, "cp1", "rm /opt/k8s/bin/etcdutl")
 	c.adoptInto(t, "The first plan is empty", "without certificates")
 	run(t, c.dir, "status").want(t, 0)
-	run(t, c.dir, "doctor").want(t, 0)
+	if r := run(t, c.dir, "doctor").says(t, "[pod-network]"); strings.Count(r.out, "error:") != 1 {
+		t.Errorf("the only fault is that there is no kube-proxy:\n%s", r.out)
+	}
 	run(t, c.dir, "etcd", "snapshot", "save").want(t, 0)
 
 	c.restoresUnitsInPlace(t)
@@ -117,6 +120,23 @@ func testUnitsPlainEtcd(t *testing.T, c *cluster) {
 	c.pipe(t, "cp2", admin, "mkdir -p /root/.kube; cat >/root/.kube/config")
 	c.on(t, "cp2", handKubectl, "scale", "deployment", "restored", "--replicas=2")
 	c.runs(t, "cp2", "restored", 2, "w1")
+}
+
+// testUnitsExpiredByName rescues a cluster whose running kubelet reaches the only API server by a name in /etc/hosts.
+func testUnitsExpiredByName(t *testing.T, c *cluster) {
+	c.foreign(t, "binary.sh")
+	c.on(t, "w1", `echo "$1 k8s.example.org" >>/etc/hosts; sed -i s/127.0.0.1:8443/k8s.example.org:6443/ /etc/kubernetes/kubelet.kubeconfig
+systemctl restart kubelet`, c.address(t, "cp1"))
+	c.schedulesPod(t, "before")
+	c.expire(t, "cp1", []tls.Certificate{c.authority(t, "cp1", "/etc/kubernetes/cert/ca", ".pem", "-key.pem")}, "/etc/kubernetes")
+
+	c.adoptInto(t)
+	c.smoothly(t, "apply")
+
+	c.schedulesPod(t, "after")
+	if r := run(t, c.dir, "status").want(t, 0); strings.Contains(r.out, "never routed") {
+		t.Error(r.out)
+	}
 }
 
 // restoresUnitsInPlace restores a snapshot on the existing hosts, and kills quorate on the way.

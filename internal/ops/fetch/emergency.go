@@ -65,9 +65,19 @@ func fill(b *goal.Built, files ...artifact.File) {
 	}
 }
 
-func (f Fetcher) fallbackEtcdutl(ctx context.Context, v artifact.Versions, arch string) func() ([]artifact.File, error) {
-	v.Etcd = release.FallbackEtcdutl
-	return sync.OnceValues(func() ([]artifact.File, error) { return f.Binaries(ctx, v, arch, []string{"etcdutl"}) })
+func (f Fetcher) fallbackEtcdutl(ctx context.Context, v artifact.Versions, arch string) func(etcd string) ([]artifact.File, error) {
+	var mu sync.Mutex
+	fetches := map[string]func() ([]artifact.File, error){}
+
+	return func(etcd string) ([]artifact.File, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		v.Etcd = release.Etcdutl(etcd)
+		if fetches[v.Etcd] == nil {
+			fetches[v.Etcd] = sync.OnceValues(func() ([]artifact.File, error) { return f.Binaries(ctx, v, arch, []string{"etcdutl"}) })
+		}
+		return fetches[v.Etcd]()
+	}
 }
 
 // Binaries fetches single binaries into the store.

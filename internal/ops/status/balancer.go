@@ -73,7 +73,8 @@ func (s *Status) outside(ob *observe.Observation) {
 		led, times = led.With(t.Led.List()...), times+t.Of-t.Failed
 	}
 	unready := slices.DeleteFunc(slices.Clone(dead), func(id model.HostID) bool { return !led.Has(id) })
-	if len(unready) > 0 && len(s.Serving) > 0 {
+	mayShareCert := ob.Have.Origins.Cloned(model.APIServer) // so a response does not identify its server
+	if len(unready) > 0 && len(s.Serving) > 0 && !mayShareCert {
 		s.problem("the endpoint %s routed to the API server on %s, which is not ready%s", s.Endpoint, list(unready),
 			leaveOut(ob, unready))
 	}

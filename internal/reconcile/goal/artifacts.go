@@ -41,8 +41,8 @@ type Built struct {
 	Single map[string]artifact.File
 	// ProxyModes are the modes that the kube-proxy image supports; nil for all, or if that is not known yet.
 	ProxyModes []string
-	// FallbackEtcdutl fetches release.FallbackEtcdutl. Only its host can tell whether an adopted etcd unit needs that.
-	FallbackEtcdutl func() ([]artifact.File, error)
+	// FallbackEtcdutl fetches release.Etcdutl for a version of etcd. Only its host can tell whether an adopted etcd unit needs that.
+	FallbackEtcdutl func(etcd string) ([]artifact.File, error)
 	// Subset is artifact.Store.Subset: which images a node lacks is known only when its step runs. If nil, whole sets are imported.
 	Subset func(ctx context.Context, set artifact.File, refs []string) (artifact.File, []string, error)
 }

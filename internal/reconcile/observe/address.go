@@ -165,7 +165,8 @@ func immovable(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) m
 // misplacedMember returns the obstacle if a managed etcd lists a host's member at another address than the file does.
 func misplacedMember(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) model.Problem {
 	address, listed := g.Hosts[id].Node.Address, peerAddress(o.Etcd.Members[id])
-	if g.Layout.Origins.EtcdUnmanaged() || !f.Data || listed == "" || listed == address {
+	expected := listed == address || (g.Layout.Etcd.Peers.OnLoopback && etcd.OnLoopback(listed))
+	if g.Layout.Origins.EtcdUnmanaged() || !f.Data || listed == "" || expected {
 		return model.Problem{}
 	}
 	return model.Problemf("its etcd member is listed at %s, which quorate cannot change to %s", listed, address).

@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/pki/inventory"
 )
 
 // Tried is the result of testing the endpoint of an external load balancer from one host.
@@ -40,7 +41,10 @@ func (o *Observation) ServerOf(shown *x509.Certificate) (set model.HostSet) {
 	}
 	for id, f := range o.Facts {
 		block, _ := pem.Decode(f.Files[o.Goal.Layout.PKI.Leaf(pki.APIServer).Cert])
-		if block != nil && bytes.Equal(block.Bytes, shown.Raw) {
+		inUse := slices.ContainsFunc(f.Inventory.Components[model.APIServer].Credentials, func(c inventory.Credential) bool {
+			return bytes.HasPrefix(c.PEM, pki.PEM(shown))
+		})
+		if inUse || (block != nil && bytes.Equal(block.Bytes, shown.Raw)) {
 			set = set.With(id)
 		}
 	}

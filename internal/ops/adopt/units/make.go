@@ -91,7 +91,7 @@ func (m *maker) compose() {
 	s.Encryption.Provider, s.Addons.OwnDNS = spec.EncryptionNone, true
 	flag := m.first.flag
 	s.Network = spec.Network{CNI: spec.CNINone, PodCIDR: flag("kube-controller-manager", "cluster-cidr"),
-		ServiceCIDR: flag("kube-apiserver", "service-cluster-ip-range"), NodePortRange: flag("kube-apiserver", "service-node-port-range")}
+		ServiceCIDR: m.serviceCIDR(), NodePortRange: flag("kube-apiserver", "service-node-port-range")}
 	s.Network.ClearHostBits()
 	s.Network.ReadMaskSizes(func(name string) string { return flag("kube-controller-manager", name) })
 	s.Adopted = &spec.Adopted{From: spec.FromUnits, Runs: map[string]spec.Values{}, Addresses: map[string]string{}}
@@ -109,6 +109,15 @@ func (m *maker) compose() {
 			*of = nil // omit it from the file
 		}
 	}
+}
+
+// serviceCIDR falls back on the API server's own default, unless a host is in that range, which the cluster file does not allow.
+func (m *maker) serviceCIDR() string {
+	cidr := m.first.flag("kube-apiserver", "service-cluster-ip-range")
+	if cidr != "" || slices.ContainsFunc(m.Hosts, func(h Host) bool { return strings.HasPrefix(h.Address, "10.0.0.") }) {
+		return cidr
+	}
+	return "10.0.0.0/24"
 }
 
 // program returns the name of a component's binary.

@@ -104,7 +104,7 @@ func linkUnitTools(ctx context.Context, e remote.Env) error {
 	return completeUnitTools(ctx, e, lists.Map(found, func(b sibling.Binary) string { return path.Base(b.Path) }))
 }
 
-// completeUnitTools provides a newer etcdutl to a unit whose release has none that can raise the revision. has names the linked binaries.
+// completeUnitTools provides an etcdutl to a unit that has none that can raise the revision. has names the linked binaries.
 func completeUnitTools(ctx context.Context, e remote.Env, has []string) error {
 	missing := func(name string) error {
 		return host.Errorf(e.Host.Name(), "%s is missing; install it from the release of etcd that runs there, beside its binary, "+
@@ -123,13 +123,13 @@ func completeUnitTools(ctx context.Context, e remote.Env, has []string) error {
 	}
 	version, err := remote.Sh(ctx, e, "read etcd's version",
 		e.Goal.Layout.Script(`ETCD_UNSUPPORTED_ARCH=arm64 $AT_TOOLS/etcd --version | sed -n 's/^etcd Version: //p'`))
-	if err != nil || release.EtcdBumpRevision.In(version) {
+	if err != nil || release.Series(version) == "" {
 		return cmp.Or(err, unusable)
 	}
-	files, err := fetch()
+	files, err := fetch(version)
 	if err != nil {
 		return host.Errorf(e.Host.Name(), "etcd %s needs the etcdutl of %s, which you can also install beside its binary: %w", version,
-			release.FallbackEtcdutl, err)
+			release.Etcdutl(version), err)
 	}
 	return linkTools(ctx, e, files)
 }

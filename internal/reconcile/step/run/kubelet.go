@@ -86,6 +86,11 @@ func (s Step) nodeReady(c model.Cluster, h model.Host) error {
 		if s.LeavesOurs(&h) {
 			return errors.New("the endpoint's name still resolves to a quorate load balancer there")
 		}
+		// The endpoint's test fails for as long as the API servers' certificates are expired. Only a restart has a step that repeats it.
+		keepsRunning := model.Same(h.Components[model.Kubelet].Running, s.Want.Components[model.Kubelet].Running)
+		if h.Origin.Found() && keepsRunning && !h.Node.Registered.Known() {
+			return nil
+		}
 		return s.OutsideReady(&h)
 	case !h.HasLocalLB() && h.Origin == model.FoundPods && s.Want.Components[model.Nginx].Disk.Is(service.AsFound):
 		return nil // an adopted proxy may be a static pod, which the kubelet starts
