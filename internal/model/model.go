@@ -151,7 +151,7 @@ type Host struct {
 	StaleAddresses   bool             // its adopted hosts file or API clients have the previous address of a host that moves
 	SearchFailed     string           // why those files could not be searched; StaleAddresses is then set
 	Ready            Known[bool]      // its API server's /readyz
-	ServesName       Known[bool]      // its API server's certificate is valid for the endpoint's name
+	ServesName       Known[bool]      // its API server's certificate is valid for the endpoint's name, or is taken as it is
 	EndpointUp       Known[bool]      // an API server responds at the endpoint from this host; only with an external load balancer
 	NameResolvesTo   Known[RouteKind] // the endpoint's name in its hosts file: LocalBalancer, SharedAddress, or NoRoute if absent
 	AdminServer      Known[string]    // the server in its admin.conf; "" if there is none

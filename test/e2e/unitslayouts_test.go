@@ -95,7 +95,7 @@ func testUnitsConventions(t *testing.T, c *cluster) {
 func testUnitsPlainEtcd(t *testing.T, c *cluster) {
 	t.Setenv("ETCD_DEFAULTS", "yes")
 	c.foreign(t, "binary.sh", "cp1", "w1")
-	c.on(t, "cp1", "rm /opt/k8s/bin/etcdutl")
+	c.on(t, "cp1", "rm /opt/k8s/bin/etcdutl; echo 192.0.2.1 images.example >>/etc/hosts")
 	c.adoptInto(t, "The first plan is empty", "without certificates")
 	run(t, c.dir, "status").want(t, 0)
 	if r := run(t, c.dir, "doctor").says(t, "[pod-network]"); strings.Count(r.out, "error:") != 1 {
@@ -111,12 +111,13 @@ func testUnitsPlainEtcd(t *testing.T, c *cluster) {
 	b.hasBackup(t)
 
 	c.joins(t, "cp2", spec.RoleControlPlane)
-	c.plan(t).want(t, 3).says(t, "etcd listens only on loopback")
+	c.plan(t).want(t, 3).says(t, "etcd advertises a loopback address")
 
 	admin := c.on(t, "cp1", "cat /root/.kube/config")
 	c.power(t, "cp1", false)
 	c.leaves(t, "cp1")
 	c.smoothly(t, b.command("restore", "prod")...)
+	c.on(t, "cp2", "grep images.example /etc/hosts")
 	c.pipe(t, "cp2", admin, "mkdir -p /root/.kube; cat >/root/.kube/config")
 	c.on(t, "cp2", handKubectl, "scale", "deployment", "restored", "--replicas=2")
 	c.runs(t, "cp2", "restored", 2, "w1")

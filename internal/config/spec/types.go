@@ -78,7 +78,7 @@ type Adopted struct {
 	EtcdUnit bool `json:"etcdUnit,omitempty"`
 	// With hand-written units: whom etcd serves without TLS: clients, peers or both.
 	EtcdWithoutTLS Values `json:"etcdWithoutTLS,omitempty"`
-	// With hand-written units: whom etcd serves only on loopback: clients, peers or both.
+	// With hand-written units: to whom etcd advertises only a loopback address: clients, peers or both.
 	EtcdOnLoopback Values `json:"etcdOnLoopback,omitempty"`
 	// Hosts whose components were installed outside quorate. Any other host in the file joins as a new host. A host that is
 	// removed from the file stays on this list until it is cleaned up.

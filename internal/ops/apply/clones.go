@@ -31,11 +31,13 @@ func (c *Change) checkMemberUnits(context.Context) {
 	}
 
 	refuse := func(id model.HostID, problem model.Problem) {
-		c.refuse(plan.Refused{Step: plan.About{Kind: "etcd-unit", Host: id, Title: "let etcd members join"}, Err: plan.OperatorError{Err: problem}})
+		c.refuse(plan.Refused{Step: plan.About{Kind: "etcd-unit", Host: id, Title: "let etcd members join"},
+			Err: plan.OperatorError{Err: problem}})
 	}
 	if at := ob.Goal.Layout.Etcd; at.Clients.OnLoopback || at.Peers.OnLoopback {
-		refuse(members[0], model.Problemf("etcd listens only on loopback (spec.adopted.etcdOnLoopback)").WithFix("list one control plane "+
-			"node in the file; or make etcd listen on the host's address, run `etcdctl member update`, and adopt the cluster again"))
+		refuse(members[0], model.Problemf("etcd advertises a loopback address (spec.adopted.etcdOnLoopback)").WithFix("list one control plane "+
+			"node in the file; or make etcd listen on and advertise the host's address, "+
+			"run `etcdctl member update`, and adopt the cluster again"))
 		return
 	}
 	for _, id := range ob.Have.Critical() {

@@ -102,7 +102,7 @@ func cannotRewrite(ob *observe.Observation, key model.Key) error {
 // cannotUpdate returns why a host with hand-written units would not follow a rotation.
 func cannotUpdate(ob *observe.Observation, id model.HostID, key model.Key) error {
 	have, want, at := ob.Have.At(id), ob.Goal.Want.At(id), ob.Goal.Layout.PKI
-	hasKeys := ob.Facts[id].Files[at.CA.Key] != nil && ob.Facts[id].Files[at.SAKey] != nil
+	hasKeys := key == model.KubernetesCA && ob.Facts[id].Files[at.CA.Key] != nil && ob.Facts[id].Files[at.SAKey] != nil
 	switch files := pki.CAOf(key).Pair(at); {
 	case !have.Trusts(key):
 		return nil

@@ -41,7 +41,7 @@ function read_unit(u,    pid, command, dir, words, n, i) {
 	scan(command " " unit[u, "Environment"], cwd)
 	n = split(process[pid, "environ"], words, "\n")
 	for (i = 1; i <= n; i++) if (words[i] ~ /^[A-Za-z0-9_]+=[^- ][^ ]*$/) scan(words[i], cwd)
-	if (command ~ /\/containerd / && command !~ / (-c|--config)/) refer("config", "/etc/containerd/config.toml")
+	if (command ~ /\/containerd / && command !~ / (-c|--config)/) refer("config", containerd_config)
 
 	n = split(unit[u, "EnvironmentFiles"], words, " ")
 	for (i = 1; i <= n; i++) refer(process[pid, "cmdline"] ~ /\n-/ ? "unit" : "environment", words[i])

@@ -14,6 +14,6 @@ inventory() (
 	{
 		printf '%s\n\n' "$units"
 		timeout -s KILL 3 grep -zHsa . /dev/null $processes | tr '\n\0' ' \n'
-		printf 'CNI=%s\n' /etc/cni/net.d/*.conf /etc/cni/net.d/*.conflist /etc/cni/net.d/*.json
-	} | quorate_mark=$quorate_mark timeout -s KILL 3 awk -v first=" $* " "$redact_awk$inventory_awk" || true
+		printf 'CNI=%s\n' $AT_CNI_CONF/*.conf $AT_CNI_CONF/*.conflist $AT_CNI_CONF/*.json
+	} | quorate_mark=$quorate_mark timeout -s KILL 3 awk -v containerd_config=$AT_CONTAINERD_CONFIG -v first=" $* " "$redact_awk$inventory_awk" || true
 ) 2>/dev/null

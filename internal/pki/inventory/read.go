@@ -24,7 +24,7 @@ var (
 )
 
 // Function defines the shell function "inventory UNIT...". It needs service.Redact.
-var Function = "inventory_awk='" + awk + "'\n" + shell
+var Function = "inventory_awk='" + awk + "'\n" + layout.Systemd().Script(shell)
 
 // Script takes the inventory of a host with a known layout. It needs service.Redact.
 func Script(at layout.Layout) string {

@@ -31,6 +31,9 @@ func (k Keyring) caGenerations(h *model.Host, id model.HostID, f inspect.Facts) 
 // renews super-admin.conf with only the new CA, which is enough for a person.
 func (k Keyring) oldKubeconfigs(f inspect.Facts) bool {
 	ca := k.Shared.CA
+	if f.Inventory.LacksComponents() && ca.Generation().Phase() != model.OneKey { // it may have one, so the rotation must wait
+		return true
+	}
 	for at, bundle := range f.Trusted {
 		renewed := at == k.at.ConfFile(pki.SuperAdminConf) && ca.Generation().Phase() == model.UseNew && bytes.Equal(bundle, ca.Issuing())
 		if ca.Outdates(bundle) && !renewed {

@@ -9,9 +9,9 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
-	"quorate.dev/quorate/internal/pki/inventory"
 )
 
 // Tried is the result of testing the endpoint of an external load balancer from one host.

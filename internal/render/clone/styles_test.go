@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"quorate.dev/quorate/internal/model"
 )
 
 func TestManifestOnOneLine(t *testing.T) {

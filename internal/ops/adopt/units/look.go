@@ -148,7 +148,7 @@ func Inspect(ctx context.Context, h host.Host) Host {
 	out.readEtcdConfigs(ctx, h)
 	out.dropOtherEtcds()
 	out.uses = inventory.Parse(a, out.unitOf)
-	if out.uses.LacksComponents() {
+	if out.uses.LacksComponents() && slices.ContainsFunc(inventory.Core, out.runs) {
 		out.Problem = "the search for the files that its components use did not finish"
 		return out
 	}

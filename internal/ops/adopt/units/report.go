@@ -99,7 +99,7 @@ func (c Cluster) preventsGrowth() string {
 	}
 	for _, h := range c.Hosts {
 		if h.runs(model.Etcd) && (etcd.OnLoopback(h.etcdClientURL().String()) || etcd.OnLoopback(h.etcdPeerURL().String())) {
-			return "etcd on " + h.Name + " listens only on loopback"
+			return "etcd on " + h.Name + " advertises a loopback address"
 		}
 		s, _ := h.Service("etcd")
 		if why := sibling.PreventsJoining(s.flags); why != "" {

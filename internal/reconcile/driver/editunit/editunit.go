@@ -40,8 +40,9 @@ func Apply(ctx context.Context, e remote.Env, r change.Request) error {
 			}
 		case v == model.Etcd && runs:
 			err = editMember(ctx, e, r, have.Components[v])
-		case v == model.Etcd && !have.Etcd.Data.Is(true), // with its old list, it might bootstrap a new cluster
-			v == model.ControllerManager && e.Goal.Host(e.ID()).Inputs.CARotated:
+		case v == model.Etcd && !have.Etcd.Data.Is(true):
+			err = joinMember(ctx, e, r)
+		case v == model.ControllerManager && e.Goal.Host(e.ID()).Inputs.CARotated:
 			if err = editFlags(ctx, e, r, v); err == nil {
 				err = restart(ctx, e, v)
 			}
@@ -57,6 +58,19 @@ func Apply(ctx context.Context, e remote.Env, r change.Request) error {
 		}
 	}
 	return nil
+}
+
+// joinMember starts a member that has no data. With its old list, it might bootstrap a new cluster.
+func joinMember(ctx context.Context, e remote.Env, r change.Request) error {
+	if err := editFlags(ctx, e, r, model.Etcd); err != nil {
+		return err
+	}
+	if len(e.Past) > 0 { // a recovery may have begun here, and finished on another host
+		if err := remote.RemoveEtcdGuard(ctx, e); err != nil {
+			return err
+		}
+	}
+	return restart(ctx, e, model.Etcd)
 }
 
 // editMember restarts a running member for a new binary or CA, but not for a new --initial-cluster, which it reads only without data.

@@ -12,9 +12,11 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// CopyHostsEntries gives a cloned host the names that a control plane node, or the one in the backup, resolves through /etc/hosts.
+// CopyHostsEntries gives a new host the names that the one it is cloned from resolves through /etc/hosts.
 func CopyHostsEntries(ctx context.Context, e remote.Env) error {
-	if !e.Goal.Layout.Origins.Cloned(model.Kubelet) {
+	have := e.Have.Hosts[e.ID()].Components
+	isNew := have[model.Kubelet].Disk.Is("") && have[model.APIServer].Disk.Is("")
+	if !isNew || !e.Goal.Layout.Origins.Cloned(model.Kubelet) {
 		return nil
 	}
 	pair, original, err := originalHosts(ctx, e)
@@ -45,14 +47,17 @@ func CopyHostsEntries(ctx context.Context, e remote.Env) error {
 	return err
 }
 
-// originalHosts returns no text if there is no source. CopyPullSettings reports that.
 func originalHosts(ctx context.Context, e remote.Env) (clone.Pair, string, error) {
 	if saved, ok := e.Goal.SavedHost(model.APIServer); ok && beingRestored(e) {
 		return goal.Pair(saved, e.Goal.Host(e.ID()).Node), saved.HostsFile, nil
 	}
 
 	from, none := ControlPlaneNode(e)
+	if !e.Goal.Host(e.ID()).Node.ControlPlane { // a control plane node may map the endpoint to itself
+		_, from, none = source(e, model.Kubelet)
+	}
 	if none != nil {
+		e.Say("%s: there is no host to copy the names in %s from; add any that it needs yourself", e.ID(), goal.HostsPath)
 		return clone.Pair{}, "", nil
 	}
 	text, err := from.ReadFile(ctx, goal.HostsPath)

@@ -2,6 +2,7 @@ package certs
 
 import (
 	"context"
+	_ "embed"
 	"maps"
 	"slices"
 	"strings"
@@ -90,14 +91,8 @@ func reportOtherReaders(e remote.Env, files []host.File) {
 	}
 }
 
-// exchangeScript ends with a pause: an observation does not count a process that has just started, so another step would start it again.
-const exchangeScript = `k=$1/$(date -u +%Y%m%dT%H%M%SZ) units=$2; shift 2
-mkdir -p -m 700 "$k"
-for f; do mkdir -p "$k${f%/*}"; cp -p "$f" "$k$f"; done
-for f; do mv -f "$f.quorate" "$f"; done
-systemctl try-restart --no-block $units
-sleep 2
-echo "$k"`
+//go:embed exchange.sh
+var exchangeScript string
 
 // exchange replaces files and restarts their readers in a single script. A process that kept the old ones would be rejected weeks later.
 func exchange(ctx context.Context, e remote.Env, files []host.File, units []string) error {

@@ -17,6 +17,9 @@ func secretVariables(inv inventory.Inventory) string {
 			own = append(own, f.Path)
 		}
 	}
+	if inv.Incomplete {
+		inv.UsedElsewhere = slices.Concat(inv.UsedElsewhere, own)
+	}
 
 	words := func(paths []string) string { return strings.Join(lists.Where(paths, inventory.IsPlain), " ") }
 	return "secrets='" + words(own) + "' secrets_in_use='" + words(inv.UsedElsewhere) + "'\n"

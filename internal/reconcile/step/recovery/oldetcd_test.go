@@ -88,6 +88,7 @@ func newOldEtcd(t *testing.T, v artifact.Versions, replayAt string) *oldEtcd {
 	}
 	at.PKI.EtcdCA.Cert = testenv.WriteFile(t, dir+"/ca", keys.EtcdCA.Cert, 0o600)
 	at.Bin, at.Etcd.Data, at.Own.Restore = dir, dir+"/cp1", dir+"/copy.db"
+	at.Etcd.Log = at.Etcd.Member() + "/wal"
 	at.Etcd.ClientPort, at.Etcd.MetricsPort = fmt.Sprint(testenv.FreeAddress(t).Port), fmt.Sprint(testenv.FreeAddress(t).Port)
 	return &oldEtcd{t: t, version: v.Etcd, dir: dir, peer: "http://" + testenv.FreeAddress(t).String(), replayAt: replayAt, at: at,
 		tls: testenv.Must(pki.EtcdTLS(keys, time.Now())), kill: func() {}}

@@ -41,7 +41,7 @@ shift 2
 		args = append(pair, args...)
 	}
 	if e.Goal.Layout.Origins.Cloned(model.Etcd) {
-		text = "GUARD=" + guardPath(e.Goal.Layout) + "\n" + text
+		text = "GUARD=" + remote.EtcdGuard(e.Goal.Layout) + "\n" + text
 	}
 	script := host.Script{What: doing, Text: recoverVerbs(e.Goal.Layout, text), Args: args, Unit: unit}
 	if verb == "stage" || verb == "keep" {
@@ -49,18 +49,6 @@ shift 2
 	}
 	out, err := host.Output(ctx, e.Host, script)
 	return out, remote.WithStderr(err)
-}
-
-// guardPath is the drop-in that guard_unit writes, and that the survivor keeps until it serves.
-func guardPath(at layout.Layout) string { return at.UnitPath(model.Etcd) + ".d/quorate-recovery.conf" }
-
-func removeGuard(ctx context.Context, e remote.Env) error {
-	if !e.Goal.Layout.Origins.Cloned(model.Etcd) {
-		return nil
-	}
-	_, err := remote.Sh(ctx, e, "remove etcd's temporary drop-in", `rm -f "$1"; rmdir "${1%/*}" 2>/dev/null || true; systemctl daemon-reload`,
-		guardPath(e.Goal.Layout))
-	return err
 }
 
 // recoverVerbs prefixes the text of recover.sh with the paths that it needs.

@@ -83,7 +83,7 @@ func (s Supersede) Interim(*model.Cluster) {}
 
 func (s Supersede) Do(ctx context.Context, e remote.Env) error {
 	if s.ID == s.At {
-		if err := removeGuard(ctx, e); err != nil {
+		if err := remote.RemoveEtcdGuard(ctx, e); err != nil {
 			return err
 		}
 		if err := disarmInherited(ctx, e, s.ID); err != nil {

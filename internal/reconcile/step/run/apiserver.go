@@ -23,11 +23,7 @@ var apiServer = traits{
 		return ""
 	},
 	runs: func(h, want *model.Host) {
-		unknowable := h.Ready.Is(true) && !h.ServesName.Known() // curl rejects some certificates that Kubernetes accepts
-		if !unknowable {
-			h.ServesName = model.Is(true)
-		}
-		h.EtcdVia, h.Ready = want.EtcdVia, model.Is(true)
+		h.EtcdVia, h.Ready, h.ServesName = want.EtcdVia, model.Is(true), model.Is(true)
 	},
 	stopped: func(h *model.Host) { h.Ready, h.ServesName = model.Is(false), model.Is(false) },
 }

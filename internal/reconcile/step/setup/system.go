@@ -88,7 +88,7 @@ func (s System) names(ctx context.Context, e remote.Env, h *goal.Host) error {
 // settings applies all system settings.
 func (s System) settings(ctx context.Context, e remote.Env, h *goal.Host) error {
 	carried, err := sibling.FilesToJoin(ctx, e, h)
-	if err == nil && e.Have.Hosts[s.ID].System.Or(model.Installed{}).Digest == "" { // only once
+	if err == nil {
 		err = sibling.CopyHostsEntries(ctx, e)
 	}
 	if err == nil && s.joins {
