@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"net"
 	"sync"
 
 	"quorate.dev/quorate/internal/client/etcd"
@@ -46,7 +47,8 @@ func outside(ob *observe.Observation, at model.HostID) (addresses []string) {
 		}
 		addresses = lists.Add(addresses, lists.Map(ob.Etcd.Members[id].PeerURLs, etcd.HostOf)...)
 	}
-	return lists.Without(addresses, append([]string{""}, ob.Facts[at].Addresses...))
+	isIP := func(address string) bool { return net.ParseIP(address) != nil } // firewall rules accept no names
+	return lists.Without(lists.Where(addresses, isIP), ob.Facts[at].Addresses)
 }
 
 // Survey returns the etcd data on each reachable host. A host that cannot be queried is missing from the
