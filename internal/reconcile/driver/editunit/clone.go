@@ -135,6 +135,9 @@ func cloneUnit(ctx context.Context, e remote.Env, r change.Request, v model.Comp
 	if err == nil && v == model.Etcd { // a saved unit may still have it from an earlier recovery
 		to, err = to.Set("force-new-cluster")
 	}
+	if err == nil && v == model.Etcd && !to.Flags().Has("data-dir") { // its default follows from the member's name, which has changed
+		to, err = to.Set("data-dir", e.Goal.Layout.Etcd.Data)
+	}
 	if err == nil {
 		to, err = withFlags(ctx, e, r, v, to)
 	}
