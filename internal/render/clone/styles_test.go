@@ -3,7 +3,6 @@ package clone
 import (
 	"strings"
 	"testing"
-
 )
 
 func TestManifestOnOneLine(t *testing.T) {
