@@ -73,7 +73,7 @@ systemctl)
 		among "$1" "-p --property" || return 0
 		IFS=,
 		for property in $2; do
-			among "$property" "Id LoadState ActiveState SubState UnitFileState FragmentPath DropInPaths Job Result MainPID ExecMainPID
+			among "$property" "Id LoadState ActiveState SubState UnitFileState FragmentPath WorkingDirectory DropInPaths Job Result MainPID ExecMainPID
 				ExecMainStatus ExecStart Environment EnvironmentFiles User Type Restart ControlGroup Unit Triggers TriggeredBy Requires
 				NeedDaemonReload ActiveEnterTimestamp ActiveEnterTimestampMonotonic InactiveExitTimestampMonotonic" ||
 				reject "unknown property $property"
