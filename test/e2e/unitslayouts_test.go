@@ -86,7 +86,7 @@ func testUnitsConventions(t *testing.T, c *cluster) {
 	c.on(t, "cp2", "cp /srv/k8s/etcd-key.pem /root/spare")
 	c.leaves(t, "cp2")
 	c.leaves(t, "cp3")
-	c.smoothly(t, "apply").says(t, "/root/spare, which has a key")
+	c.smoothly(t, "apply").says(t, "/root/spare, which may contain a key")
 	c.hasNone(t, "cp2", `grep -rlE 'PRIVATE KEY|client-key-data|secret:' /srv /etc/kubernetes || true`)
 	c.schedulesPod(t, "shrunk")
 }

@@ -115,7 +115,7 @@ var Table = []Kind{
 	}},
 	{"An adopted host", model.Origins.Adopted, map[Feature]model.Problem{
 		ChangeRole: {What: "it was set up outside quorate, so its role cannot change while it is in the file: remove it and " +
-			"apply, then reinstall it (or, in a kubeadm cluster, run kubeadm join), and add it to the file again"},
+			"apply, then reinstall it (or, in a kubeadm cluster, join it in its new role), and add it to the file again"},
 		SwitchToExternal: {What: "it was set up outside quorate and its kubelet uses a quorate load balancer: switching it to " +
 			"an external load balancer is not supported",
 			Fix: "restore loadBalancer.kind"},

@@ -39,7 +39,8 @@ func (o *Observation) markOutdatedLists(c *model.Cluster, g *goal.Goal) {
 		if w, known := want.Backends.Get(); known && h.Backends.Known() && want.Components[model.Nginx].Disk.Is(service.AsFound) {
 			compare(model.Nginx, h.Backends.Or(w), w)
 		}
-		if initial := o.HostsAt(g, o.Facts[id].InitialPeers()); !initial.IsEmpty() {
+		alone := g.Layout.Etcd.Peers.OnLoopback // its peer URL identifies no host
+		if initial := o.HostsAt(g, o.Facts[id].InitialPeers()); !initial.IsEmpty() && !alone {
 			compare(model.Etcd, initial, g.Initial(id, initial, *c))
 		}
 		c.Put(id, h)

@@ -97,7 +97,7 @@ for f in $AT_ETCD_CA_CERT $AT_KUBELET_CLIENT ${secrets:-} ${secrets_in_use:-}; d
 remaining=$(timeout 60 find -H $search -xdev -maxdepth 5 \( -name .ssh -o -name 'ssh_host_*' \) -prune -o \
 	-type f -size -64k -exec grep -lsIE -e "$a_key" {} + 2>/dev/null)
 [ $? != 124 ] || echo "left any keys that a search did not find within a minute"
-echo "$remaining" | sort -u | sed -n 's/..*/left &, which has a key: destroy it before you dispose of the machine/p'
+echo "$remaining" | sort -u | sed -n 's/..*/left &, which may contain a key: check it before you dispose of the machine/p'
 
 for f in $AT_KUBERNETES $AT_ETCD_DATA /root/.kube/config /home/*/.kube/config; do [ ! -e "$f" ] || echo "left $f"; done
 ! systemctl is-active -q $UNIT_CONTAINERD.service || echo "left the container runtime and its running containers"

@@ -69,7 +69,7 @@ func TestCleanUnits(t *testing.T) {
 	output := run("prod", "clean", ca, "data")
 	testenv.Contains(t, output, "kept "+dir+"/kept/", "destroyed 1 files with the cluster's keys", "destroyed etcd's data",
 		"left 4 files in "+dir+"/kept/", "with keys that still give access to the cluster",
-		"/tls/shared, which has a key", "/tls/unused, which has a key", "/etc/calico/client, which has a key")
+		"/tls/shared, which may contain a key", "/tls/unused, which may contain a key", "/etc/calico/client, which may contain a key")
 	if again := run("prod", "clean", ca, "data"); !strings.Contains(again, "has no marker file") {
 		t.Errorf("the second run: %s", again)
 	}
