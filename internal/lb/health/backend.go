@@ -22,6 +22,7 @@ type down struct {
 	settle bool      // the cause may be the local network; see provesNetwork
 	stands bool      // only new connections fail, so its sessions may continue
 	ends   bool      // reset its sessions now, although it is merely unready
+	hung   bool      // its host accepts connections
 }
 
 // unreached reports whether there is a verdict that the backend is unreachable or unresponsive.
@@ -36,6 +37,8 @@ type backend struct {
 	since  time.Time
 	reason string
 	down   *down
+	extra  time.Duration // extraTime when its state last changed
+	spared bool          // Gone, and its sessions are reset only after extra
 
 	open    []pending     // oldest first
 	alive   time.Time     // when the latest check that got a response was sent

@@ -14,6 +14,7 @@ type Machine struct {
 	askAll   bool      // a backend is failing, so check the others immediately
 	due      time.Time // when the next Tick was due
 	lags     int
+	calm     time.Time // see extraTime
 }
 
 // New returns a machine without backends.
@@ -143,6 +144,9 @@ func (m *Machine) answer(b *backend, q pending, a Answer, now time.Time) {
 	if b.down.unreached() {
 		m.recheck(now)
 	}
+	if b.state == Ready && a.Result == OK && !q.Fresh {
+		m.noteLatency(now.Sub(q.at), now)
+	}
 	overtaken := q.at.Before(b.ready)
 	b.answered(q, now)
 	b.broken = 0
@@ -218,6 +222,7 @@ func (m *Machine) bad(b *backend, d *down) {
 		m.askAll = m.askAll || b.state == Ready || b.state == Unknown
 	}
 	b.down.reason, b.down.stands, b.down.ends = d.reason, d.stands, b.down.ends || d.ends
+	b.down.hung = d.hung
 }
 
 func (m *Machine) anyReady() bool {
@@ -246,10 +251,21 @@ func (m *Machine) sendCheck(b *backend, q Question, now time.Time) {
 func (m *Machine) change(b *backend, to State, reason string, now time.Time) {
 	stands := b.down != nil && b.down.stands
 	ends := b.down != nil && b.down.ends
+	hung := b.down != nil && b.down.hung
 	b.down = nil
-	if to == Barred && b.state != Barred || to == Gone && !stands && (b.state != Gone || b.stands) || ends && b.state == Ready {
+	if b.state != to {
+		b.extra = m.extraTime(now)
+		b.spared = false
+	}
+
+	fails := to == Gone && !stands && (b.state != Gone || b.stands)
+	switch {
+	case fails && hung && b.state != Gone && b.extra > 0:
+		b.spared = true
+	case fails, to == Barred && b.state != Barred, ends && b.state == Ready:
 		m.do.Reset = append(m.do.Reset, b.name)
 	}
+
 	b.stands = to == Gone && stands && (b.state != Gone || b.stands)
 	if b.state == to {
 		b.reason = reason

@@ -32,6 +32,7 @@ func (m *Machine) flush(now time.Time) Do {
 	}
 	for _, b := range m.backends {
 		m.settle(b, now)
+		m.resetSpared(b, now)
 		m.shed(b, now)
 	}
 	do := m.do
@@ -56,7 +57,7 @@ func (m *Machine) overdue(b *backend, now time.Time) {
 				reason: fmt.Sprintf("its host has not responded for %v", m.settings.Timeout)})
 			return
 		case server >= m.hangTimeout(b):
-			m.bad(b, &down{to: Gone, since: since, settle: true,
+			m.bad(b, &down{to: Gone, since: since, settle: true, hung: true,
 				reason: fmt.Sprintf("its host accepts connections, but has sent nothing for %v", m.hangTimeout(b).Round(time.Millisecond))})
 			return
 		}
@@ -117,6 +118,9 @@ func (m *Machine) settle(b *backend, now time.Time) {
 // shed gradually closes the sessions of a backend that is unready, refusing connections or leaving, while another one is ready.
 func (m *Machine) shed(b *backend, now time.Time) {
 	from := b.since.Add(m.grace(b))
+	if b.state == NotReady && b.mode != Leaving {
+		from = from.Add(b.extra)
+	}
 	if b.mode == Leaving && b.state == Ready {
 		from = b.changed
 	} else if b.state != NotReady && !b.stands {
@@ -183,6 +187,9 @@ func (m *Machine) next(now time.Time) time.Time {
 			for _, a := range b.open {
 				sooner(a.at.Add(settling))
 			}
+		}
+		if b.spared {
+			sooner(b.resetAt())
 		}
 		if b.state == NotReady || b.stands || b.mode == Leaving {
 			sooner(b.changed.Add(shedEvery))
