@@ -89,7 +89,7 @@ func (a *wanted) read(cmd *cobra.Command) (file *spec.Cluster, v artifact.Versio
 		fmt.Fprintf(cmd.ErrOrStderr(), "Kubernetes %s: %s\n", choice.Version, choice.Why)
 		kubernetes = choice.Version
 	}
-	if v, err = artifact.Resolve(kubernetes, file.Spec.VersionOverrides(kubernetes)); err != nil {
+	if v, err = artifact.Resolve(kubernetes, file.Spec.VersionsToFetch(kubernetes)); err != nil {
 		return nil, v, usageError{err}
 	}
 	return file, v, nil

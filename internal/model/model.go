@@ -175,6 +175,7 @@ type Host struct {
 	AnyRoute         bool        // quorate does not choose the route of its kubelet, so Via is only a prediction until that runs
 	KeepsPods        bool        // it is not drained for an upgrade
 	OldestKubelet    int         // the oldest minor version that its kubelet may keep for now; 0 if it must have the desired one
+	BecomesWorker    bool        // an adopted or cloned node that leaves the control plane, and keeps its kubelet and pods
 	Unlisted         bool        // an unmanaged node or etcd member: no cluster file is known to have listed it
 
 	ProxySettings ProxySettings // observed state only

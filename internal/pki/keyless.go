@@ -23,15 +23,22 @@ func (e MissingKeyError) Error() string { return "the CA key " + e.Path + " is m
 // as in kubeadm's external CA mode.
 func ParseKeyless(files map[string][]byte, at layout.PKI) (Shared, error) {
 	s, err := parseKeyless(files, at)
-	if err == nil && s.EtcdCA.Missing != "" { // one CA signs everything, and apply needs its key to query etcd
+	if err == nil && s.EtcdCA.Missing != "" && at.EtcdCAKeyOptional {
+		s.EtcdClient = Signer{Cert: files[at.EtcdClient.Cert], Key: files[at.EtcdClient.Key]}
+	} else if err == nil && s.EtcdCA.Missing != "" { // one CA signs everything, and apply needs its key to query etcd
 		return Shared{}, fmt.Errorf("read shared keys: %s: %w: restore it from a copy or a backup", s.EtcdCA.Missing, fs.ErrNotExist)
 	}
 	return s, err
 }
 
 func parseKeyless(files map[string][]byte, at layout.PKI) (Shared, error) {
+	optional := []string{at.CA.Key, at.FrontProxyCA.Key}
+	if at.EtcdCAKeyOptional {
+		optional = append(optional, at.EtcdCA.Key)
+	}
+
 	var missing []string
-	for _, path := range []string{at.CA.Key, at.FrontProxyCA.Key} {
+	for _, path := range optional {
 		if len(files[path]) == 0 && !slices.Contains(missing, path) {
 			missing = append(missing, path)
 		}
@@ -52,7 +59,7 @@ func ReadKeyless(read func(path string) ([]byte, error), at layout.PKI) (_ Share
 
 // MissingKeys returns the paths of the CA keys that s lacks.
 func (s Shared) MissingKeys() (paths []string) {
-	for _, ca := range []Signer{s.CA, s.FrontProxyCA} {
+	for _, ca := range []Signer{s.CA, s.FrontProxyCA, s.EtcdCA} {
 		if ca.Missing != "" && !slices.Contains(paths, ca.Missing) {
 			paths = append(paths, ca.Missing)
 		}

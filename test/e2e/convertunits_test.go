@@ -104,7 +104,7 @@ func testConvertUnitsCAKey(t *testing.T, c *cluster) {
 	t.Setenv("DIR", dir)
 	t.Setenv("CA_KEY", "no")
 	c.foreign(t, "binary.sh", "cp1")
-	c.runAdopt(t, "--name", "prod").want(t, 3).says(t, "specify it with --ca-key")
+	c.runAdopt(t, "--name", "prod").want(t, 0).says(t, "was found on no host", "--ca-key")
 	r := c.runAdopt(t, "--name", "prod", "--ca-key", filepath.Join(dir, "pki", "ca-key.pem")).want(t, 0)
 	c.useFile(t, "prod.yaml", r.out)
 	t.Cleanup(func() {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // otherConventions moves the scheduler's settings into a file, and etcd's certificates and the encryption key out of /etc/kubernetes. It
@@ -73,9 +74,8 @@ func testUnitsConventions(t *testing.T, c *cluster) {
 	c.restoresUnitsInPlace(t)
 
 	t.Log("two members lose their data")
-	for _, h := range []string{"cp2", "cp3"} {
-		c.on(t, h, "systemctl stop kube-etcd; rm -r /data/k8s/etcd/data/member /data/k8s/etcd/wal/*")
-	}
+	c.on(t, "cp2", "systemctl stop kube-etcd; rm -r /data/k8s/etcd/data/member /data/k8s/etcd/wal/*")
+	c.on(t, "cp3", "systemctl stop kube-etcd; rm -r /data/k8s/etcd/data/member") // its separate log survives
 	if r := c.smoothly(t, "etcd", "recover"); strings.Contains(r.out+r.err, "etcd does not start with this data") {
 		t.Error("the write-ahead log was not replayed")
 	}
@@ -121,6 +121,56 @@ func testUnitsPlainEtcd(t *testing.T, c *cluster) {
 	c.pipe(t, "cp2", admin, "mkdir -p /root/.kube; cat >/root/.kube/config")
 	c.on(t, "cp2", handKubectl, "scale", "deployment", "restored", "--replicas=2")
 	c.runs(t, "cp2", "restored", 2, "w1")
+}
+
+// otherMember gives a member another unit name and another data directory.
+const otherMember = `set -e; cd /etc/systemd/system
+systemctl disable -q --now kube-etcd
+mv /data/k8s/etcd/data /srv/etcd
+sed 's,/data/k8s/etcd/data,/srv/etcd,' kube-etcd.service >store.service; rm kube-etcd.service
+systemctl daemon-reload; systemctl enable -q --now store`
+
+// loopbackHAProxy replaces a host's nginx. $1 is the address of the API server.
+const loopbackHAProxy = `set -e; systemctl disable -q --now kube-nginx; rm /etc/systemd/system/kube-nginx.service
+printf '%s\n' 'listen api' ' bind 127.0.0.1:8443' ' timeout connect 2s' ' timeout client 1h' ' timeout server 1h' " server cp1 $1:6443" \
+	>/etc/haproxy/haproxy.cfg
+systemctl enable -q --now haproxy`
+
+// testUnitsDedicatedEtcd has members on hosts of their own, one of which differs from the others. Every node has its own HAProxy, and
+// the CA's key is lost.
+func testUnitsDedicatedEtcd(t *testing.T, c *cluster) {
+	t.Setenv("CA_KEY", "no")
+	c.foreign(t, "binary.sh", "cp1", "w1", "etcd1", "etcd2", "etcd3")
+	c.on(t, "etcd2", otherMember)
+	for _, h := range []string{"cp1", "w1"} {
+		c.on(t, h, loopbackHAProxy, c.address(t, "cp1"))
+	}
+
+	file := c.adoptInto(t, "The first plan is empty", "was found on no host", "the hosts differ in their paths")
+	testenv.Contains(t, file, "etcdData: /srv/etcd", "etcd: store", "kind: external")
+	t.Log(run(t, c.dir, "status").want(t, 0).says(t, "1 of 1 API server").out)
+	if r := run(t, c.dir, "doctor").says(t, "[pod-network]"); strings.Count(r.out, "error:") != 1 {
+		t.Errorf("the only fault is that there is no kube-proxy:\n%s", r.out)
+	}
+	run(t, c.dir, "etcd", "snapshot", "save").want(t, 0)
+
+	c.on(t, "etcd2", "systemctl stop store")
+	c.smoothly(t, "apply")
+	c.on(t, "etcd2", "systemctl is-active store")
+
+	c.restoresUnitsInPlace(t)
+	c.on(t, "etcd2", "test -d /srv/etcd/member && test ! -e /data/k8s/etcd/data")
+
+	b := c.startBucket(t)
+	c.backUpTo(t, b)
+	c.smoothly(t, "apply")
+	b.hasBackup(t)
+
+	c.joins(t, "w2", spec.RoleWorker)
+	c.plan(t).want(t, 3)
+	c.leaves(t, "w2")
+	c.leaves(t, "etcd2")
+	c.plan(t).want(t, 3).says(t, "remove a host", "the same paths and unit names")
 }
 
 // testUnitsExpiredByName rescues a cluster whose running kubelet reaches the only API server by a name in /etc/hosts.

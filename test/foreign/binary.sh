@@ -9,6 +9,7 @@
 # With MASTER_KUBELET=yes, the control plane hosts are nodes too.
 # With SAME_SUBJECT=yes, the API server's certificate has the CA's subject, and no certificate names its issuer's key.
 # With ETCD_DEFAULTS=yes, the only etcd member has no flags.
+# If the lab has etcd hosts, they run etcd instead of the control plane hosts.
 # Before 1.24, the workers run Docker, and the API server has no service account issuer.
 # It leaves DIR/admin.kubeconfig and the CA in DIR (default: a new folder, whose name it prints).
 set -euo pipefail
@@ -38,6 +39,10 @@ hosts() { # ROLE: names and addresses
 declare -A IP; masters=() workers=()
 while read -r n a; do masters+=("$n"); IP[$n]=$a; done < <(hosts control-plane)
 while read -r n a; do workers+=("$n"); IP[$n]=$a; done < <(hosts worker)
+dedicated=()
+while read -r n a; do dedicated+=("$n"); IP[$n]=$a; done < <(hosts etcd)
+members=("${dedicated[@]}")
+[ ${#members[@]} -gt 0 ] || members=("${masters[@]}")
 [ ${#masters[@]} -gt 0 ] || { echo "lab $lab has no control planes" >&2; exit 1; }
 
 BIN=/opt/k8s/bin CERT=/etc/kubernetes/cert DATA=/data/k8s SERVICES=10.254.0.0/16 KUBERNETES_IP=10.254.0.1 PODS=172.30.0.0/16
@@ -73,7 +78,7 @@ certificate() { # FILE CN O [SAN...]
 		-out "pki/$file.pem" 2>/dev/null
 }
 certificates() {
-	local addresses=() h ca=kubernetes-ca
+	local addresses=() peers=() h ca=kubernetes-ca
 	[ "${SAME_SUBJECT:-no}" = no ] || ca=kubernetes
 	for h in "${masters[@]}"; do addresses+=("${IP[$h]}"); done
 	openssl genrsa -traditional -out pki/ca-key.pem 2048 2>/dev/null
@@ -81,7 +86,8 @@ certificates() {
 		-addext keyUsage=critical,keyCertSign,cRLSign -out pki/ca.pem
 	certificate kubernetes kubernetes k8s 127.0.0.1 "${addresses[@]}" $KUBERNETES_IP kubernetes kubernetes.default kubernetes.default.svc \
 		kubernetes.default.svc.cluster kubernetes.default.svc.cluster.local k8s.example.org
-	certificate etcd etcd k8s 127.0.0.1 "${addresses[@]}"
+	for h in "${members[@]}"; do peers+=("${IP[$h]}"); done
+	certificate etcd etcd k8s 127.0.0.1 "${peers[@]}"
 	certificate admin admin system:masters
 	certificate kube-controller-manager system:kube-controller-manager system:kube-controller-manager 127.0.0.1 "${addresses[@]}"
 	certificate kube-scheduler system:kube-scheduler system:kube-scheduler 127.0.0.1 "${addresses[@]}"
@@ -111,8 +117,8 @@ kubeconfig() { # NAME USER: with everything in it, by kubectl's own conventions
 	EOF
 }
 
-initial() { local h out=""; for h in "${masters[@]}"; do out+=",${IP[$h]}=https://$L${IP[$h]}$R:2380"; done; echo "${out#,}"; }
-servers() { local h out=""; for h in "${masters[@]}"; do out+=",https://$L${IP[$h]}$R:2379"; done; echo "${out#,}"; }
+initial() { local h out=""; for h in "${members[@]}"; do out+=",${IP[$h]}=https://$L${IP[$h]}$R:2380"; done; echo "${out#,}"; }
+servers() { local h out=""; for h in "${members[@]}"; do out+=",https://$L${IP[$h]}$R:2379"; done; echo "${out#,}"; }
 
 # --- units
 etcd_unit() {
@@ -336,12 +342,10 @@ master() {
 	printf 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules:\n- level: Metadata\n' | put "$h" /etc/kubernetes/audit-policy.yaml
 	for f in kube-controller-manager kube-scheduler; do kubeconfig $f system:$f | put "$h" /etc/kubernetes/$f.kubeconfig 600; done
 	put "$h" /root/.kube/config 600 <admin.kubeconfig
-	etcd_unit "${IP[$h]}" | put "$h" $units/kube-etcd.service
 	apiserver_unit "${IP[$h]}" | put "$h" $units/kube-apiserver.service
 	! old || run "$h" sed -i -E '/--service-account-(issuer|signing)/d' $units/kube-apiserver.service
 	if [ "${ETCD_DEFAULTS:-no}" = yes ]; then
 		on "$h" <<-EOF
-		sed -i '/^ *--/d; /^ExecStart/s/ .*//' $units/kube-etcd.service
 		sed -i -E '/--etcd-[a-z]+file/d; s,(--etcd-servers=)[^ ]+,\1http://127.0.0.1:2379,' $units/kube-apiserver.service
 		EOF
 	fi
@@ -354,15 +358,27 @@ master() {
 	scheduler_unit | put "$h" $units/kube-scheduler.service
 	nginx_on "$h"
 	on "$h" <<-EOF
-	mkdir -p $DATA/etcd/data $DATA/etcd/wal $DATA/kube-apiserver; chmod 700 $DATA/etcd/data $DATA/etcd/wal
+	mkdir -p $DATA/kube-apiserver
 	systemctl daemon-reload
-	systemctl enable -q kube-etcd kube-apiserver kube-controller-manager kube-scheduler kube-nginx
-	systemctl start --no-block kube-etcd
+	systemctl enable -q kube-apiserver kube-controller-manager kube-scheduler kube-nginx
+	EOF
+}
+etcd_host() {
+	programs "$1"
+	tar -C pki -c ca.pem etcd.pem etcd-key.pem | run "$1" tar -C $CERT -x --no-same-owner
+}
+member() {
+	etcd_unit "${IP[$1]}" | put "$1" $units/kube-etcd.service
+	[ "${ETCD_DEFAULTS:-no}" = no ] || on "$1" <<<"sed -i '/^ *--/d; /^ExecStart/s/ .*//' $units/kube-etcd.service"
+	on "$1" <<-EOF
+	mkdir -p $DATA/etcd/data $DATA/etcd/wal; chmod 700 $DATA/etcd/data $DATA/etcd/wal
+	systemctl daemon-reload
+	systemctl enable -q kube-etcd
+	timeout 120 systemctl start kube-etcd
 	EOF
 }
 serve() {
 	on "$1" <<-EOF
-	timeout 120 sh -c 'until systemctl is-active -q kube-etcd; do sleep 0.3; done'
 	systemctl start kube-nginx
 	systemctl start --no-block kube-apiserver
 	timeout 180 sh -c 'until systemctl is-active -q kube-apiserver; do sleep 0.3; done'
@@ -482,6 +498,8 @@ printf 'apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\nr
 	"${ENCRYPTED:-secrets}" "$(openssl rand -base64 32)" >encryption-config.yaml
 kubeconfig admin admin >admin.kubeconfig
 each master "${masters[@]}"
+[ ${#dedicated[@]} = 0 ] || each etcd_host "${dedicated[@]}"
+each member "${members[@]}"
 each serve "${masters[@]}"
 kubectl create clusterrolebinding kube-apiserver:kubelet-apis --clusterrole=system:kubelet-api-admin --user kubernetes
 if [ ${#workers[@]} -gt 0 ]; then

@@ -31,7 +31,7 @@ type Host struct {
 	Encryption string `json:"encryption,omitempty"`
 	// Needs are the paths on the host that a control plane component's flags and volumes name, by component.
 	Needs map[string][]string `json:"needs,omitempty"`
-	// HostsFile is its /etc/hosts, and Others names its inventory.Inventory.Others. Both are set only for hand-written units.
+	// HostsFile is its /etc/hosts, and Others names its inventory.Inventory.Others. Both are set only in adopted clusters.
 	HostsFile string   `json:"hostsFile,omitempty"`
 	Others    []string `json:"otherServices,omitempty"`
 	// Unread describes files that could not be found.
@@ -107,7 +107,7 @@ func ReadHost(ctx context.Context, from host.Runner, at layout.Layout) (Host, er
 	for _, p := range pods {
 		paths = append(paths, h.inManifest(p)...)
 	}
-	if at.Origins.Cloned(model.Kubelet) {
+	if at.Origins.Adopted() {
 		used, err := h.takeInventory(ctx, from, at)
 		if err != nil {
 			return h, err

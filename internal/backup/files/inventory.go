@@ -11,7 +11,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// takeInventory records what a host with hand-written units uses, and returns the paths to save.
+// takeInventory records what a host of an adopted cluster uses, and returns the paths to save.
 func (h *Host) takeInventory(ctx context.Context, from host.Runner, at layout.Layout) (paths []string, err error) {
 	inv, err := inventory.Read(ctx, from, at)
 	if err != nil {
@@ -23,13 +23,18 @@ func (h *Host) takeInventory(ctx context.Context, from host.Runner, at layout.La
 	}
 
 	for _, c := range components {
-		if used := inv.Components[c].Paths(inventory.File.IsRecognized); len(used) > 0 {
+		used := inv.Components[c].Paths(inventory.File.IsRecognized)
+		paths = append(paths, used...)
+		if len(used) > 0 && (at.Origins.Cloned(c) || inv.Components[c].IsPod()) {
 			h.Needs[c.String()] = lists.Set(append(h.Needs[c.String()], used...))
-			paths = append(paths, used...)
 		}
 	}
 
 	for _, s := range inv.Others {
+		if s.IsPod() { // it is saved with the other manifests
+			continue
+		}
+
 		h.Others = append(h.Others, s.Name)
 		if err := h.addUnitFile(ctx, from, s); err != nil {
 			return nil, err

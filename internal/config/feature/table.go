@@ -16,7 +16,7 @@ const (
 
 // Operations on one host, for HostRefusal.
 const (
-	ChangeRole       Feature = "demoting it while it stays in the file"
+	ChangeRole       Feature = "demoting it, except [to a worker](adopted-clusters.md#keep-a-control-plane-node-as-a-worker)"
 	SwitchToExternal Feature = "switching its kubelet from quorate's load balancer to an external one"
 	ResetHost        Feature = "resetting it"             // takes the host
 	SnapshotOnHost   Feature = "storing a snapshot on it" // takes the host
@@ -114,8 +114,9 @@ var Table = []Kind{
 		ScheduledBackup: {What: "etcd is not managed by quorate, so the maintenance timer takes no snapshots of it"},
 	}},
 	{"An adopted host", model.Origins.Adopted, map[Feature]model.Problem{
-		ChangeRole: {What: "it was set up outside quorate, so its role cannot change while it is in the file: remove it and " +
-			"apply, then reinstall it (or, in a kubeadm cluster, join it in its new role), and add it to the file again"},
+		ChangeRole: {What: "it was set up outside quorate, so it can be demoted only to a worker, and only if it has a kubelet and the " +
+			"endpoint is not its own API server on loopback: remove it from the file and apply, then reinstall it (or, in a kubeadm " +
+			"cluster, join it in its new role), and add it to the file again"},
 		SwitchToExternal: {What: "it was set up outside quorate and its kubelet uses a quorate load balancer: switching it to " +
 			"an external load balancer is not supported",
 			Fix: "restore loadBalancer.kind"},

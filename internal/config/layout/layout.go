@@ -117,6 +117,8 @@ type PKI struct {
 	KeyElsewhere bool
 	// NoEtcdCAKey means that etcd and its CA are unmanaged. Control plane nodes have only the CA certificate and a shared EtcdClient.
 	NoEtcdCAKey bool
+	// EtcdCAKeyOptional means that EtcdClient serves for queries if the key of EtcdCA is missing.
+	EtcdCAKeyOptional bool `json:",omitempty"`
 	// EtcdUnit means that etcd is an adopted unit beside kubeadm. The unit names its own certificates, and every client on a
 	// host uses EtcdClient.
 	EtcdUnit bool `json:",omitempty"`

@@ -41,24 +41,11 @@ func validateAdopted(r *report, c *Cluster) {
 	if c.Spec.ImageRepository != "" {
 		r.bad("spec.imageRepository", "spec.adopted.imageRepository instead", "an adopted cluster keeps its existing image names")
 	}
-	validateKeys(r, "Paths", a.Paths, func(value string) (string, string) {
-		if !path.IsAbs(value) || path.Clean(value) != value || strings.ContainsAny(value, " \t\n\"'\\$;") {
-			return "an absolute path without spaces", " is not valid"
-		}
-		return "", ""
-	})
-	validateKeys(r, "Ports", a.Ports, func(value string) (string, string) {
-		if n, err := strconv.ParseUint(value, 10, 16); err != nil || n == 0 {
-			return "1 to 65535", " is not a port"
-		}
-		return "", ""
-	})
-	validateKeys(r, "Units", a.Units, func(value string) (string, string) {
-		if value == "" || strings.HasSuffix(value, ".service") || strings.ContainsAny(value, " /\t\n\"'\\$;") {
-			return "a unit name without .service", " is not valid"
-		}
-		return "", ""
-	})
+	validateKeys(r, "spec.adopted.paths", "Paths", a.Paths, wrongPath)
+	validateByHost(r, a, "Paths", a.HostPaths, wrongPath)
+	validateKeys(r, "spec.adopted.ports", "Ports", a.Ports, wrongPort)
+	validateKeys(r, "spec.adopted.units", "Units", a.Units, wrongUnit)
+	validateByHost(r, a, "Units", a.HostUnits, wrongUnit)
 }
 
 // validateAdoptedKubeadm applies the rules for a cluster that was adopted from kubeadm.
@@ -82,14 +69,45 @@ func validateAdoptedKubeadm(r *report, c *Cluster) {
 	validateLocal(r, c)
 }
 
-func validateKeys(r *report, name string, given map[string]string, wrong func(string) (expected, problem string)) {
+func validateKeys(r *report, field, name string, given map[string]string, wrong func(string) (expected, problem string)) {
 	known := AdoptedKeys(name)
 	for _, key := range sorted(given) {
-		at := child("spec.adopted."+strings.ToLower(name), key)
+		at := child(field, key)
 		if !slices.Contains(known, key) {
 			r.bad(at, oneOf(known), "unknown key%s", didYouMean(key, known))
 		} else if expected, problem := wrong(given[key]); expected != "" {
 			r.bad(at, expected, "%s%s", shown(given[key]), problem)
 		}
+	}
+}
+
+func wrongPath(value string) (expected, problem string) {
+	if !path.IsAbs(value) || path.Clean(value) != value || strings.ContainsAny(value, " \t\n\"'\\$;") {
+		return "an absolute path without spaces", " is not valid"
+	}
+	return "", ""
+}
+
+func wrongPort(value string) (expected, problem string) {
+	if n, err := strconv.ParseUint(value, 10, 16); err != nil || n == 0 {
+		return "1 to 65535", " is not a port"
+	}
+	return "", ""
+}
+
+func wrongUnit(value string) (expected, problem string) {
+	if value == "" || strings.HasSuffix(value, ".service") || strings.ContainsAny(value, " /\t\n\"'\\$;") {
+		return "a unit name without .service", " is not valid"
+	}
+	return "", ""
+}
+
+func validateByHost(r *report, a *Adopted, name string, given map[string]map[string]string, wrong func(string) (string, string)) {
+	for _, host := range sorted(given) {
+		field := child("spec.adopted.host"+name, host)
+		if a.From != FromUnits || !slices.Contains(a.Hosts, host) {
+			r.bad(field, "a host in spec.adopted.hosts that has hand-written units", "%s is not valid", shown(host))
+		}
+		validateKeys(r, field, name, given[host], wrong)
 	}
 }

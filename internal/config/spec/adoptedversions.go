@@ -18,6 +18,17 @@ func (s Spec) VersionOverrides(kubernetes string) map[string]string {
 	return out
 }
 
+// VersionsToFetch is like VersionOverrides, and has the etcd with which hand-written units were adopted, if the default one could not
+// restore their snapshots.
+func (s Spec) VersionsToFetch(kubernetes string) map[string]string {
+	out, was := s.VersionOverrides(kubernetes), s.adopted().Versions
+	unchanged := out["etcd"] == "" && was["etcd"] != "" && release.Minor(kubernetes) == release.Minor(was["kubernetes"])
+	if unchanged && s.Origins().Cloned(model.Kubelet) && release.Series(was["etcd"]) != release.Series(release.Set(kubernetes)["etcd"]) {
+		out["etcd"] = was["etcd"]
+	}
+	return out
+}
+
 // adoptedEtcd returns the version for an old cluster's etcd. With "", a static pod gets the default one, and a unit keeps its own.
 func (s Spec) adoptedEtcd(kubernetes string) string {
 	if s.Adopted == nil || s.Adopted.Versions["etcd"] == "" || s.Origins().EtcdUnmanaged() {

@@ -73,8 +73,8 @@ type Spec struct {
 type Adopted struct {
 	// How the cluster was set up. kubeadm: static pods written by kubeadm; units: hand-written systemd units.
 	From string `json:"from" enum:"kubeadm,units"`
-	// Set if etcd runs as a systemd unit alongside kubeadm; quorate then manages its members. Otherwise, an etcd that is
-	// external to kubeadm is only queried.
+	// Set if etcd runs as a systemd unit alongside kubeadm, or on other hosts than hand-written API servers; quorate then manages its
+	// members. Otherwise, an external etcd is only queried.
 	EtcdUnit bool `json:"etcdUnit,omitempty"`
 	// With hand-written units: whom etcd serves without TLS: clients, peers or both.
 	EtcdWithoutTLS Values `json:"etcdWithoutTLS,omitempty"`
@@ -101,6 +101,10 @@ type Adopted struct {
 	Ports map[string]string `json:"ports,omitempty" keys:"apiServer,etcdClient,etcdPeer,etcdMetrics"`
 	// Names of systemd units that differ from the defaults, by component and without .service.
 	Units map[string]string `json:"units,omitempty" keys:"containerd,kubelet,etcd,kube-apiserver,kube-controller-manager,kube-scheduler,front-door,kube-proxy"`
+	// With hand-written units: by host, the entries of paths that differ there. This rules out most changes to the cluster.
+	HostPaths map[string]map[string]string `json:"hostPaths,omitempty"`
+	// With hand-written units: by host, the entries of units that differ there. This rules out most changes to the cluster.
+	HostUnits map[string]map[string]string `json:"hostUnits,omitempty"`
 	// With hand-written units: the hosts on which each component runs. A component that lists no hosts runs nowhere. With
 	// loadBalancer.kind local, front-door lists the workers that have their own proxy.
 	Runs map[string]Values `json:"runs,omitempty" keys:"containerd,kubelet,etcd,kube-apiserver,kube-controller-manager,kube-scheduler,front-door,kube-proxy"`

@@ -31,6 +31,9 @@ func (c *Cluster) Templates(host string) (out []string) {
 	if h.Has(RoleControlPlane) {
 		out = slices.Clone(planes)
 	}
+	if h.Has(RoleEtcd) && a.EtcdUnit {
+		out = lists.Add(out, a.Runs[model.Etcd.String()]...)
+	}
 	if !h.Has(RoleWorker) {
 		return out
 	}
@@ -84,8 +87,8 @@ func validateAdoptedLists(r *report, a *Adopted) {
 
 // validateAdoptedUnits applies the rules for a cluster of hand-written units.
 func validateAdoptedUnits(r *report, c *Cluster) {
-	if c.Spec.Adopted.EtcdUnit {
-		r.bad("spec.adopted.etcdUnit", "none", "this only applies to clusters adopted from kubeadm")
+	if c.Spec.Adopted.EtcdUnit && c.Spec.Etcd.Topology != TopologyExternal {
+		r.bad("spec.adopted.etcdUnit", "none", "this only applies to clusters adopted from kubeadm, or to the topology external")
 	}
 	if c.Spec.Adopted.OwnImages() {
 		r.bad("spec.adopted", "no imageRepository, dnsImage or etcdImage", "image names apply only to clusters adopted from kubeadm")

@@ -12,6 +12,7 @@ type Flag struct {
 	Name, Value string
 	Bare        bool // a boolean flag without a value
 
+	editable bool // see Flags.LacksConfigFile
 	separate bool // --name value
 	at       int  // the index of its word; negative for an environment variable
 }

@@ -21,6 +21,7 @@ type Unit struct {
 	args     []arg
 	flags    Flags
 	other    []string
+	config   int // the index of the file that has the flags, or 0; see readConfigFile
 }
 
 // ReadUnit reads a service: its unit file, then the drop-ins in the order in
@@ -52,7 +53,8 @@ func ReadUnitEnv(prefix string, unit []File, env ...File) (Unit, error) {
 	if err := u.readCommand(); err != nil {
 		return Unit{}, fmt.Errorf("%s: ExecStart: %w", u.files[u.exec.file].Path, err)
 	}
-	return u, nil
+	err := u.readConfigFile()
+	return u, err
 }
 
 func (u Unit) name() string {
@@ -178,7 +180,7 @@ func (u Unit) Files() []File { return slices.Clone(u.files) }
 // Set gives a flag these values, one per occurrence. With no values, it removes the flag. If another unit shares the environment
 // file, parse that unit again with the new file to verify that it is unaffected.
 func (u Unit) Set(name string, values ...string) (Unit, error) {
-	edits, err := setFlag(u, u.flags, name, values)
+	edits, err := u.editsFor(name, values)
 	if err != nil {
 		return Unit{}, fmt.Errorf("%s: %w", u.name(), err)
 	}

@@ -2,7 +2,7 @@ package service
 
 import _ "embed"
 
-// ConfigFiles defines the shell functions component_files and shared_files, and the variable pending_restarts.
+// ConfigFiles defines the shell function shared_files, and the variable pending_restarts.
 //
 //go:embed configfiles.sh
 var ConfigFiles string

@@ -63,7 +63,7 @@ func (c *Change) noteOtherServices(context.Context) {
 	var hosts lists.Groups[string, string]
 	for _, id := range ob.IDs() {
 		for _, s := range ob.Facts[id].Inventory.Others {
-			if s.Name != inventory.CNI {
+			if s.Name != inventory.CNI && !s.IsPod() {
 				hosts.Add(plain.Line(s.Name), string(id))
 			}
 		}

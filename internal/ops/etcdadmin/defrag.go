@@ -80,7 +80,7 @@ func (g *Guard) Defrag(ctx context.Context, only model.HostID, outage, compact b
 			if job.Disk, err = g.space(ctx, id); err != nil {
 				return err
 			}
-			defer etcd.Defragmenting(g.Hosts[id], g.Seen.Goal.Layout.Etcd, g.Seen.Etcd.Status[id].DBSizeInUse).Follow(ctx)()
+			defer etcd.Defragmenting(g.Hosts[id], g.Seen.Goal.LayoutOn(id).Etcd, g.Seen.Etcd.Status[id].DBSizeInUse).Follow(ctx)()
 			r, err := job.Run(ctx)
 			if r != nil {
 				done = append(done, *r)
@@ -117,7 +117,7 @@ func (g *Guard) compact(ctx context.Context) error {
 // space returns the space on the file system that holds a member's database.
 func (g *Guard) space(ctx context.Context, id model.HostID) (disk.Space, error) {
 	output, err := host.Output(ctx, g.Hosts[id], host.Script{What: "measure free space", Text: `stat -f -c "$1" -- "$2"`,
-		Args: []string{disk.StatFormat, g.Seen.Goal.Layout.Etcd.Member() + "/snap"}})
+		Args: []string{disk.StatFormat, g.Seen.Goal.LayoutOn(id).Etcd.Member() + "/snap"}})
 	if all := disk.Parse(output); err == nil && len(all) == 1 {
 		return all[0], nil
 	}

@@ -58,7 +58,7 @@ func (g *Guard) hostsWith(v model.Component) []model.HostID {
 func (g *Guard) readFirst(ctx context.Context, ids []model.HostID) (h files.Host, err error) {
 	err = errors.New("no host that runs it is reachable")
 	for _, id := range ids {
-		if h, err = files.ReadHost(ctx, g.Hosts[id], g.Seen.Goal.Layout); err == nil {
+		if h, err = files.ReadHost(ctx, g.Hosts[id], g.Seen.Goal.LayoutOn(id)); err == nil {
 			node := g.Seen.Goal.Host(id).Node
 			h.Address, h.SecondAddress = node.Address, node.SecondAddress
 			break

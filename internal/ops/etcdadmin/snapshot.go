@@ -89,7 +89,7 @@ func (g *Guard) SaveThere(ctx context.Context, at model.HostID, keys bool) (s et
 		return s, refused(why, "save it on this machine with --to FILE")
 	}
 	err = g.step(at, "snapshot", "save an etcd snapshot", func() error {
-		if s, err = etcd.SaveSnapshot(ctx, g.Hosts[at], g.Seen.Goal.Layout); err == nil {
+		if s, err = etcd.SaveSnapshot(ctx, g.Hosts[at], g.Seen.Goal.LayoutOn(at)); err == nil {
 			g.Say("%s: snapshot %s (%s)", at, s.Path, s)
 		}
 		return err
@@ -105,13 +105,13 @@ func (g *Guard) SaveThere(ctx context.Context, at model.HostID, keys bool) (s et
 	return s, err
 }
 
-// ReportV2 names the data of a hand-written etcd that its snapshots omit.
+// ReportV2 names the data of an adopted etcd that its snapshots omit.
 func (g *Guard) ReportV2(ctx context.Context, at model.HostID) {
-	if !g.Seen.Have.Origins.Cloned(model.Kubelet) {
+	if of := g.Seen.Have.Origins; !of.Adopted() || of.EtcdUnmanaged() {
 		return
 	}
 
-	switch data, err := etcd.V2Data(ctx, g.Hosts[at], g.Seen.Goal.Layout); {
+	switch data, err := etcd.V2Data(ctx, g.Hosts[at], g.Seen.Goal.LayoutOn(at)); {
 	case err != nil:
 		g.Say("warning: %v", err)
 	case data != "":
@@ -195,7 +195,7 @@ func (g *Guard) Snapshots(ctx context.Context, read bool) []Listed {
 		out[i] = Listed{Host: id, Snapshots: []etcd.Snapshot{}}
 		all, err := []etcd.Snapshot(nil), g.Seen.Facts[id].Err
 		if err == nil {
-			all, err = etcd.Snapshots(ctx, g.Hosts[id], g.Seen.Goal.Layout, read)
+			all, err = etcd.Snapshots(ctx, g.Hosts[id], g.Seen.Goal.LayoutOn(id), read)
 		}
 		if keep, at := g.Seen.Goal.File.Spec.Keep, g.Seen.Goal.Layout; err == nil && keep != nil &&
 			cmp.Or(keep.Snapshots.Folder, at.Own.Snapshots) != at.Own.Snapshots {

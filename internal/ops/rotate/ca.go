@@ -146,11 +146,11 @@ func checkHosts(ctx context.Context, hosts map[model.HostID]host.Host, ob *obser
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	read, err := checkUnitFiles(ctx, hosts, ob, keys)
+	left, err := checkCertsInUse(ob, keys)
 	if err != nil {
 		return nil, err
 	}
-	notes, err := otherCopies(ctx, hosts, ob, keys, true, read, func(pki.Signer) string {
+	notes, err := otherCopies(ctx, hosts, ob, keys, true, func(pki.Signer) string {
 		return "so whatever uses them cannot connect after the switch, unless you add the new CA"
 	})
 	for _, k := range keys {
@@ -158,7 +158,7 @@ func checkHosts(ctx context.Context, hosts map[model.HostID]host.Host, ob *obser
 			notes = append(notes, "one CA serves as the "+certs.CANames(same)+", and so will its replacement")
 		}
 	}
-	return notes, err
+	return append(notes, left...), err
 }
 
 func refusedOr(why string, err error) error {

@@ -1,7 +1,6 @@
 package rotate
 
 import (
-	"cmp"
 	"context"
 	_ "embed"
 	"encoding/base64"
@@ -12,11 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/plain"
@@ -30,10 +29,10 @@ var copiesText string
 var copiesScript = "PLACES='" + usualPlaces + "'\n" + copiesText
 
 // otherCopies returns notes about the copies of CA certificates on the hosts that quorate does not update, with their consequence. It
-// refuses if a component reads one of them. read has any files of the components beyond those that namedByComponents returns.
+// refuses if a component reads one of them.
 // With newKey, such a component would stop working, so a failed search is refused too.
 func otherCopies(ctx context.Context, hosts map[model.HostID]host.Host, ob *observe.Observation, keys []model.Key, newKey bool,
-	read map[model.HostID][]string, consequence func(pki.Signer) string) (notes []string, _ error) {
+	consequence func(pki.Signer) string) (notes []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	ids, searched := ob.LoggedIn(), map[string]bool{}
@@ -45,7 +44,10 @@ func otherCopies(ctx context.Context, hosts map[model.HostID]host.Host, ob *obse
 		searched[string(ca.Cert)] = true
 		replies, errs := make([]host.Reply, len(ids)), make([]error, len(ids))
 		host.Each(ids, func(i int, id model.HostID) {
-			used := lists.Add(namedByComponents(ob, id), read[id]...)
+			var used []string
+			if used, errs[i] = filesInUse(ctx, hosts[id], ob, id); errs[i] != nil {
+				return
+			}
 			replies[i], errs[i] = host.Query(ctx, hosts[id], host.Script{What: "find copies of the " + k.String(), Text: copiesScript,
 				Args: []string{needles(ca), strings.Join(updated(ob, id), " "), strings.Join(used, " "), ob.Goal.Layout.Kubelet.Root}})
 		})
@@ -120,23 +122,20 @@ func updated(ob *observe.Observation, id model.HostID) []string {
 	return paths
 }
 
-// namedByComponents returns the paths in the flags and configuration of a host's components, as far as they were observed. A kubelet reads
-// its bootstrap kubeconfig only when it has no certificate.
-func namedByComponents(ob *observe.Observation, id model.HostID) (paths []string) {
-	f := ob.Facts[id]
-	var text []string
-	for _, flag := range f.EtcdFlags {
-		text = append(text, flag.Value)
+// filesInUse returns the paths that a host's components read. A kubelet reads its bootstrap kubeconfig only when it has no certificate.
+func filesInUse(ctx context.Context, h host.Host, ob *observe.Observation, id model.HostID) (paths []string, err error) {
+	inv := ob.Facts[id].Inventory
+	if !ob.Have.Origins.Adopted() {
+		inv, err = inventory.Read(ctx, h, ob.Goal.LayoutOn(id))
 	}
-	for v, s := range f.Services {
-		if ob.Goal.Host(id).Services[v] != nil {
-			text = append(text, cmp.Or(strings.Join(s.Argv, " "), s.Manifest), s.Config)
+	if inv.LacksComponents() {
+		return nil, inventory.ErrIncomplete
+	}
+
+	for c, s := range inv.Components {
+		if ob.Goal.Host(id).Services[c] != nil {
+			paths = lists.Add(paths, s.Paths(func(f inventory.File) bool { return !f.Bootstrap })...)
 		}
 	}
-	for _, m := range files.AnyPath.FindAllStringSubmatch(strings.Join(text, " "), -1) {
-		if !strings.Contains(m[1], "bootstrap") {
-			paths = lists.Add(paths, m[1])
-		}
-	}
-	return paths
+	return paths, err
 }

@@ -21,12 +21,14 @@ func (timingOut) Run(context.Context, host.Cmd) (host.Result, error) {
 	return host.Result{}, context.DeadlineExceeded
 }
 
+func (timingOut) Name() string { return "w1" }
+
 func TestFailedSearchForCopies(t *testing.T) {
 	ob := &observe.Observation{Shared: new(pkitest.Keys(t)), Have: model.New("c"),
 		Goal: &goal.Goal{Hosts: map[model.HostID]*goal.Host{"w1": {}}}}
 	ob.Have.Put("w1", model.Host{Roles: model.Worker})
 	for _, newKey := range []bool{true, false} {
-		notes, err := otherCopies(t.Context(), map[model.HostID]host.Host{"w1": timingOut{}}, ob, model.CAKeys[:1], newKey, nil,
+		notes, err := otherCopies(t.Context(), map[model.HostID]host.Host{"w1": timingOut{}}, ob, model.CAKeys[:1], newKey,
 			func(pki.Signer) string { return "" })
 		if _, refused := errors.AsType[RefusedError](err); refused != newKey || (len(notes) == 0) != newKey {
 			t.Errorf("new key %t: %q, %v", newKey, notes, err)

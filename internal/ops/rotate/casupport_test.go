@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
@@ -76,15 +76,15 @@ func TestUnlistedCertificates(t *testing.T) {
 	}
 	h := &goal.Host{}
 	ob := &observe.Observation{Shared: &keys, Goal: &goal.Goal{Layout: layout.Systemd(), Hosts: map[model.HostID]*goal.Host{"w1": h}}}
-	found := map[string]files.File{"/k/ca.pem": {Text: keys.CA.Cert}, "/k/proxy.pem": {Text: cert}}
-	if why := unlistedCert(ob, "w1", model.CAKeys, found); !strings.Contains(why, "/k/proxy.pem") {
+	found := inventory.Service{Credentials: []inventory.Credential{{Path: "/k/proxy.pem", PEM: cert}}}
+	if why := strings.Join(notReissued(ob, "w1", model.CAKeys, found), " "); !strings.Contains(why, "/k/proxy.pem") {
 		t.Errorf("it is not listed: %q", why)
 	}
-	if why := unlistedCert(ob, "w1", []model.Key{model.EtcdCA}, found); why != "" {
+	if why := strings.Join(notReissued(ob, "w1", []model.Key{model.EtcdCA}, found), " "); why != "" {
 		t.Errorf("its CA stays: %s", why)
 	}
 	h.Certs = []pki.Cert{{Path: "/k/proxy.pem"}}
-	if why := unlistedCert(ob, "w1", model.CAKeys, found); why != "" {
+	if why := strings.Join(notReissued(ob, "w1", model.CAKeys, found), " "); why != "" {
 		t.Errorf("it is listed: %s", why)
 	}
 }

@@ -133,7 +133,7 @@ func checkExtension(ctx context.Context, op apply.Operation, ob *observe.Observa
 			return nil, refusedOr(why, err)
 		}
 	}
-	notes, err := otherCopies(ctx, op.Hosts, ob, x.CAs, false, nil, func(ca pki.Signer) string { return "and " + worksUntil(ca, now) })
+	notes, err := otherCopies(ctx, op.Hosts, ob, x.CAs, false, func(ca pki.Signer) string { return "and " + worksUntil(ca, now) })
 	if err != nil {
 		return nil, err
 	}

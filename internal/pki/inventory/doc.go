@@ -1,5 +1,5 @@
-// Package inventory finds the files that a host's systemd units use. It starts from their processes, follows every path that leads to a
-// file, and recognizes each file by its content. Private keys, tokens and passwords stay on the host.
+// Package inventory finds the files that a host's systemd units and static pods use. It starts from their processes and manifests, follows
+// every path that leads to a file, and recognizes each file by its content. Private keys, tokens and passwords stay on the host.
 //
 // The script prints these frames, each with the prefix "inventory ":
 //

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/util/testenv"
@@ -181,7 +183,28 @@ func (g *generator) client(c model.Component) {
 		config["tlsCertFile"] = serving.Cert
 		config["tlsPrivateKeyFile"] = serving.Key
 	}
-	g.unit(g.at.Service(c), append(args, g.flags("config", g.document(config))...))
+	args = append(args, g.flags("config", g.document(config))...)
+	if c != model.Kubelet && g.flip() {
+		g.pod(c, args)
+	} else {
+		g.unit(g.at.Service(c), args)
+	}
+}
+
+// pod writes a manifest, whose volume may be mounted at another path than it has on the host.
+func (g *generator) pod(c model.Component, args []string) {
+	mount := g.pick(g.dir, "/mounted")
+	var command []string
+	for _, flag := range edit.ReadArguments(args) {
+		command = append(command, "--"+flag.Name+"="+strings.Replace(edit.Resolve(g.dir+"/work", flag.Value), g.dir, mount, 1))
+	}
+
+	name := c.String() + ".yaml"
+	g.units[podPrefix+name] = g.used
+	manifest := g.document(object{"kind": "Pod", "spec": object{"volumes": []object{{"name": "v", "hostPath": object{"path": g.dir}}},
+		"containers": []object{{"command": command, "volumeMounts": []object{{"name": "v", "mountPath": mount}}}}}})
+	testenv.CreateFile(g.t, filepath.Join(g.at.Kubelet.Manifests, name), string(testenv.Must(os.ReadFile(manifest))), 0o600)
+	g.used = nil
 }
 
 func (g *generator) others(strangers pki.Shared) {
@@ -203,6 +226,7 @@ func generate(t *testing.T, seed uint64, keys, strangers pki.Shared) *generator 
 	}
 	testenv.CreateFile(t, g.dir+"/unused", string(keys.CA.Cert), 0o600)
 
+	g.at.Kubelet.Manifests = g.dir + "/manifests"
 	g.etcd()
 	g.apiServer()
 	for _, c := range Clients {

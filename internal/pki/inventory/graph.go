@@ -26,12 +26,13 @@ type reference struct{ setting, path string }
 // line lead no further.
 func (g graph) service(unit string) Service {
 	s := Service{Name: unit}
-	visited := map[string]bool{}
+	visited, bootstrap := map[string]bool{}, map[string]bool{}
 
 	for queue := []string{unit}; len(queue) > 0; queue = queue[1:] {
 		from := g[queue[0]]
 		s.servers = append(s.servers, from.servers...)
 		for _, cred := range g.credentials(from) {
+			cred.ForBootstrap = bootstrap[from.Path]
 			s.addCredential(cred)
 		}
 
@@ -43,6 +44,9 @@ func (g graph) service(unit string) Service {
 			visited[ref.path] = true
 
 			to.isUnit = ref.setting == "unit" || ref.setting == "environment"
+			to.Bootstrap = strings.HasSuffix(ref.setting, "bootstrap-kubeconfig")
+			bootstrap[ref.path] = to.Bootstrap
+			to.isConfig = strings.HasPrefix(ref.setting, "--config")
 			to.hasSecret = to.hasSecret || strings.HasSuffix(ref.setting, "-auth-file") // tokens or passwords, as plain CSV
 			s.Files = append(s.Files, to.File)
 			if ref.setting != "unit" {

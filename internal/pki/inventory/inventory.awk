@@ -4,6 +4,7 @@ BEGIN { max_files = 1000; max_size = 131072; max_depth = 6; units = 1 }
 
 /^$/ { units++; next }
 /^\/proc\// { split($0, part, /[\/:]/); process[part[3], part[4]] = process[part[3], part[4]] substr($0, index($0, ":") + 1) "\n"; next }
+/^POD=/ { pods[++pod_count] = substr($0, 5); next }
 /^CNI=/ { plugins[++plugin_count] = substr($0, 5); next }
 {
 	name = substr($0, 1, index($0, "=") - 1)
@@ -13,6 +14,7 @@ BEGIN { max_files = 1000; max_size = 131072; max_depth = 6; units = 1 }
 
 END {
 	for (u = 1; u < units; u++) if (index(first, " " unit[u, "Id"] " ")) read_unit(u)
+	for (p = 1; p <= pod_count; p++) if (pods[p] ~ /\.(ya?ml|json)$/) read_pod(pods[p])
 	follow()
 
 	for (u = 1; u < units; u++) read_unit(u)
@@ -25,7 +27,13 @@ END {
 
 function frame(title) { printf "\n%s inventory %s\n", ENVIRON["quorate_mark"], title }
 
-function begin(id, working_dir) { source = id; sources[++source_count] = id; cwd = working_dir; setting = "-"; relative = 0 }
+function begin(id, working_dir) {
+	source = sources[++source_count] = id
+	cwd = working_dir
+	pod = pod_of[id]
+	setting = "-"
+	relative = 0
+}
 
 function note(line) { if (!noted[source, line]++) notes[source] = notes[source] line "\n" }
 
@@ -49,6 +57,36 @@ function read_unit(u,    pid, command, dir, words, n, i) {
 	for (i = 1; i <= n; i++) refer("unit", words[i])
 }
 
+function read_pod(manifest,    text, line, words, n, i) {
+	while ((getline line < manifest) > 0) { sub(/(^|[ \t])#.*/, "", line); text = text line "\n" }
+	close(manifest)
+	sub(/.*\//, "pod ", manifest)
+	pod_of[manifest] = manifest
+	begin(manifest, "/")
+
+	n = split(text, words, /[][ \t\r\n"\047,:{}]+/)
+	for (i = 2; i <= n; i++) {
+		if (words[i] !~ /^\/./) continue
+		sub(/\/$/, "", words[i])
+		if (words[i - 1] == "mountPath") mounts[pod] = mounts[pod] " " words[i]
+		if (words[i - 1] == "path") volumes[pod] = volumes[pod] " " words[i]
+	}
+	scan(text, cwd)
+}
+
+# A path in a pod is sought in every volume that is mounted elsewhere than on the host, which is simpler than matching their names.
+function refer_mounted(by, path,    mount, volume, m, v, moved) {
+	for (m = split(mounts[pod], mount, " "); m > 0; m--) {
+		if (index(path, mount[m] "/") != 1) continue
+		if (index(volumes[pod] " ", " " mount[m] " ")) { refer(by, path); return }
+		moved = mount[m]
+	}
+	if (moved == "") { refer(by, path); return }
+
+	for (v = split(volumes[pod], volume, " "); v > 0; v--)
+		if (!index(mounts[pod] " ", " " volume[v] " ")) refer(by, volume[v] substr(path, length(moved) + 1))
+}
+
 # scan finds servers and paths in any syntax. The word before a path counts as the name of its setting.
 function scan(text, dir,    url, is_proxy, words, n, i, word) {
 	while (match(text, /[a-z]+:\/\/[^ \t\r\n"\047,}\\]*/)) {
@@ -62,7 +100,7 @@ function scan(text, dir,    url, is_proxy, words, n, i, word) {
 	for (i = 1; i <= n; i++) {
 		word = words[i]
 		if (word ~ /^(-*$|[&|>!])/) continue
-		if (word ~ /^\//) { refer(setting, word); relative = 0; continue }
+		if (word ~ /^\//) { refer_mounted(setting, word); relative = 0; continue }
 
 		if (relative && word !~ /^-/) {
 			refer(setting, dir "/" word)
@@ -75,17 +113,18 @@ function scan(text, dir,    url, is_proxy, words, n, i, word) {
 
 # A secret in base64 may begin with a slash, and must not appear in the arguments of stat.
 function refer(by, path) {
-	if (by ~ /(secret|token|password|data)$/ || by ~ /(^|[-_])(log|pid)([-_]?(path|file|outputs))?$/) return
+	if (by ~ /(^mountpath|secret|token|password|data)$/ || by ~ /(^|[-_])(log|pid)([-_]?(path|file|outputs))?$/) return
 	while (sub(/\/\.?\//, "/", path) || sub(/\/[^\/]+\/\.\.\//, "/", path)) continue
 	if (path !~ /^\// || path ~ /[\047 ]/ || length(path) > 255) return
 	if (path ~ /^\/(proc|sys|dev|(usr\/)?s?bin)\// || path ~ /^\/etc\/(hosts|resolv\.conf|shadow|passwd)$/) return
 
 	ref_count[source]++
-	ref_by[source, ref_count[source]] = by ~ /cert|crt|key|auth.file$|^(unit|environment)$/ ? by : "-" # any other word may be a password
+	ref_by[source, ref_count[source]] = by ~ /cert|crt|key|bootstrap.kubeconfig$|auth.file$|^(unit|environment|-*config(.file)?)$/ ? by : "-" # any other word may be a password
 	ref_to[source, ref_count[source]] = path
 	if (path in cwd_of) return
 	if (++file_count > max_files) { truncated = 1; return }
 	cwd_of[path] = cwd
+	pod_of[path] = pod
 	queue = queue " \047" path "\047"
 }
 

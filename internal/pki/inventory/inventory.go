@@ -1,10 +1,13 @@
 package inventory
 
 import (
+	"errors"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
 
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -25,7 +28,10 @@ type Inventory struct {
 // CNI is the name of the Service that stands for the configuration of the network plugin.
 const CNI = "CNI"
 
-// Service is a unit and what it uses.
+// podPrefix and the name of a manifest make the name of the Service for a static pod.
+const podPrefix = "pod "
+
+// Service is a unit or static pod, and what it uses.
 type Service struct {
 	Name        string
 	Files       []File // each comes after one that refers to it
@@ -38,8 +44,14 @@ func (s Service) String() string {
 	if s.Name == CNI {
 		return "the network plugin"
 	}
+	if s.IsPod() {
+		return "the static " + strings.TrimSuffix(s.Name, path.Ext(s.Name))
+	}
 	return s.Name
 }
+
+// IsPod reports whether it is a static pod.
+func (s Service) IsPod() bool { return strings.HasPrefix(s.Name, podPrefix) }
 
 // Paths returns the paths of the files that match.
 func (s Service) Paths(match func(File) bool) []string {
@@ -51,10 +63,12 @@ type File struct {
 	Path       string
 	Certs      []byte // as PEM; of a kubeconfig, the CAs that it embeds
 	Kubeconfig []byte // its text without secrets, if it is one
+	Bootstrap  bool   // it is the bootstrap kubeconfig of the kubelet
 	HasKey     bool   // a private key in PEM format
 
 	hasSecret bool // an embedded key, a token or an encryption key
 	hasKind   bool // it is a Kubernetes configuration file
+	isConfig  bool // --config or --config-file names it
 	isUnit    bool // it is a unit file, a drop-in or an environment file
 }
 
@@ -65,6 +79,9 @@ func (f File) IsSecret() bool { return f.HasKey || f.hasSecret }
 func (f File) IsRecognized() bool {
 	return !f.isUnit && (f.IsSecret() || f.hasKind || len(f.Certs)+len(f.Kubeconfig) > 0)
 }
+
+// HasSettings reports whether the file belongs to a unit, or is a kubeconfig or a component's main configuration file.
+func (f File) HasSettings() bool { return f.isUnit || f.isConfig || f.Kubeconfig != nil }
 
 // IsUnit reports whether systemd reads the file.
 func (f File) IsUnit() bool { return f.isUnit }
@@ -78,6 +95,8 @@ type Credential struct {
 	Key string
 	// InKubeconfig means that a kubeconfig embeds or names it.
 	InKubeconfig bool
+	// ForBootstrap means that the kubelet uses it only if it has no other.
+	ForBootstrap bool
 }
 
 // Clients are the components that use the API through a kubeconfig, which they read only at startup.
@@ -100,6 +119,23 @@ func (inv Inventory) CoreFiles() (all []File) {
 	}
 	return all
 }
+
+// Settings returns a line "NAME PATH" for each file with settings of these components; see service.ConfigFiles.
+func (inv Inventory) Settings(at layout.Layout, of []model.Component) (lines []string, _ error) {
+	if len(of) > 0 && inv.LacksComponents() {
+		return nil, ErrIncomplete
+	}
+
+	for _, c := range of {
+		for _, file := range inv.Components[c].Paths(File.HasSettings) {
+			lines = append(lines, at.Unit(c)+" "+file)
+		}
+	}
+	return lines, nil
+}
+
+// ErrIncomplete is for an operation that cannot go on if an inventory LacksComponents.
+var ErrIncomplete = errors.New("the search for the files that its components use did not finish")
 
 var plainPath = regexp.MustCompile(`^(/[A-Za-z0-9_.@+-]+)+$`)
 

@@ -1,4 +1,4 @@
-# inventory UNIT...: prints what these units use, and then what all other services do. Read-only.
+# inventory UNIT...: prints what these units and the static pods in $manifests use, and then what all other services do. Read-only.
 # The search has a timeout, because a service may name a file on a mount that hangs.
 inventory() (
 	export LC_ALL=C
@@ -14,6 +14,7 @@ inventory() (
 	{
 		printf '%s\n\n' "$units"
 		timeout -s KILL 3 grep -zHsa . /dev/null $processes | tr '\n\0' ' \n'
+		printf 'POD=%s\n' ${manifests:-$AT_MANIFESTS}/*
 		printf 'CNI=%s\n' $AT_CNI_CONF/*.conf $AT_CNI_CONF/*.conflist $AT_CNI_CONF/*.json
 	} | quorate_mark=$quorate_mark timeout -s KILL 3 awk -v containerd_config=$AT_CONTAINERD_CONFIG -v first=" $* " "$redact_awk$inventory_awk" || true
 ) 2>/dev/null

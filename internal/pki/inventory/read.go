@@ -29,7 +29,7 @@ var Function = "inventory_awk='" + awk + "'\n" + layout.Systemd().Script(shell)
 // Script takes the inventory of a host with a known layout. It needs service.Redact.
 func Script(at layout.Layout) string {
 	units := lists.Map(append(slices.Clone(Core), model.Containerd, model.Nginx), at.Service)
-	return Function + "inventory " + strings.Join(units, " ") + "\n"
+	return Function + "manifests=" + at.Kubelet.Manifests + "\ninventory " + strings.Join(units, " ") + "\n"
 }
 
 // Read takes a host's inventory in one round trip.
@@ -64,8 +64,12 @@ func Parse(reply host.Reply, unitOf func(model.Component) string) Inventory {
 	}
 
 	for c := range model.NumComponents {
-		inv.Components[c] = sources.service(unitOf(c))
-		units = lists.Without(units, []string{unitOf(c)})
+		name := podPrefix + c.String() + ".yaml"
+		if !slices.Contains(units, name) {
+			name = unitOf(c)
+		}
+		inv.Components[c] = sources.service(name)
+		units = lists.Without(units, []string{name})
 	}
 
 	rest := lists.Map(lists.Set(units), sources.service)

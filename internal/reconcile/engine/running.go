@@ -171,7 +171,7 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) remote.Env {
 	f := ob.Facts[id]
 	recovery, _ := ob.RecoveryOn(id)
 	return remote.Env{
-		Host: e.observer.Hosts[id], Goal: ob.Goal, Have: ob.Have, Files: f.Files, Shared: ob.Shared, Joined: ob.Joined(id),
+		Host: e.observer.Hosts[id], Goal: ob.Goal.On(id), Have: ob.Have, Files: f.Files, Shared: ob.Shared, Joined: ob.Joined(id),
 		KubeletLostFiles: len(f.KubeletFiles.Lost) > 0,
 		CrashLooping:     f.CrashLooping, Listed: ob.Etcd.Members, Past: ob.Past(), DataOf: f.DataOf, LivingEtcd: ob.LiveEtcd(),
 		Fence: ob.Fence(id), Recovery: recovery, Depot: &e.depot, KubeletCert: f.KubeletCert, Trusted: f.Trusted,

@@ -74,6 +74,9 @@ func (g *Goal) keepAdoptedRoutes(have model.Cluster) {
 				g.keepEtcdServers(h, is, want, have)
 			}
 			g.keepProxy(h, is, want, have)
+			if is.BecomesWorker && want.Via.Is(model.Route{Kind: model.OwnServer}) {
+				want.Via = model.Is(apiRoute(g.Base))
+			}
 		})
 	}
 	for _, doc := range []struct{ want, is *model.Known[string] }{{&g.Want.Published.ClusterInfo, &have.Published.ClusterInfo},

@@ -67,7 +67,7 @@ func (b Built) Binary(name string) artifact.File {
 func VersionsOf(file *spec.Cluster) (artifact.Versions, error) {
 	older := file.Spec.Emulated()
 	kubernetes := cmp.Or(older, file.Spec.Kubernetes.Version)
-	v, err := artifact.Resolve(kubernetes, file.Spec.VersionOverrides(kubernetes))
+	v, err := artifact.Resolve(kubernetes, file.Spec.VersionsToFetch(kubernetes))
 	if older != "" {
 		v.Ahead = file.Spec.Kubernetes.Version
 	}

@@ -89,6 +89,8 @@ type Goal struct {
 	waiting []model.HostID
 	// caChanged means that the Kubernetes CA has been rotated or extended.
 	caChanged bool
+	// clusterLayout is set if Layout is that of one host; see On.
+	clusterLayout *layout.Layout
 }
 
 // Build computes the goal. Hosts that were not observed get default traits, which are corrected once they are observed.

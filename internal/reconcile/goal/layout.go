@@ -1,6 +1,8 @@
 package goal
 
 import (
+	"cmp"
+
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
@@ -16,6 +18,7 @@ func LayoutOf(file *spec.Cluster) (at layout.Layout) {
 		at = adoptedKubeadmLayout(file)
 	case origins.Adopted():
 		at = adoptedLayout(file, layout.Systemd())
+		at.PKI.EtcdCAKeyOptional = !at.PKI.NoEtcdCAKey
 	case origins.Kubeadm():
 		at = layout.Kubeadm()
 	default:
@@ -49,4 +52,23 @@ func adoptedKubeadmLayout(file *spec.Cluster) layout.Layout {
 		at.Nginx, at.Units[model.Nginx] = own.Nginx, own.Units[model.Nginx]
 	}
 	return at
+}
+
+func hostLayout(at layout.Layout, a *spec.Adopted, host string) layout.Layout {
+	if a == nil || len(a.HostPaths[host])+len(a.HostUnits[host]) == 0 {
+		return at
+	}
+	return at.With(a.HostPaths[host], nil, a.HostUnits[host])
+}
+
+// On returns the goal for a step on a host, whose paths and unit names may differ from the cluster's.
+func (g *Goal) On(id model.HostID) *Goal {
+	if a := g.Base.Spec.Adopted; a == nil || len(a.HostPaths)+len(a.HostUnits) == 0 {
+		return g
+	}
+
+	own := *g
+	own.clusterLayout = cmp.Or(g.clusterLayout, &g.Layout)
+	own.Layout = hostLayout(*own.clusterLayout, g.Base.Spec.Adopted, string(id))
+	return &own
 }

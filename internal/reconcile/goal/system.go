@@ -1,6 +1,7 @@
 package goal
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"slices"
@@ -23,14 +24,15 @@ const HostsPath = "/etc/hosts"
 // ForwardIPv6 is the sysctl that enables IPv6 forwarding.
 const ForwardIPv6 = "net.ipv6.conf.all.forwarding"
 
-// LayoutOn returns the paths on one host, which may have its own container runtime.
+// LayoutOn returns the paths on one host, which may have its own container runtime, or entries in spec.adopted.hostPaths and hostUnits.
 func (g *Goal) LayoutOn(id model.HostID) layout.Layout {
+	at := hostLayout(*cmp.Or(g.clusterLayout, &g.Layout), g.Base.Spec.Adopted, string(id))
 	if h, ok := g.Hosts[id]; ok && h.Inputs.Layout.CRIO {
-		return g.Layout.WithCRIO()
+		return at.WithCRIO()
 	} else if ok && h.Inputs.Layout.OnDocker() {
-		return g.Layout.WithDocker()
+		return at.WithDocker()
 	}
-	return g.Layout
+	return at
 }
 
 // System holds the OS settings that quorate manages on a host.

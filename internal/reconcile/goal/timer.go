@@ -71,7 +71,7 @@ func (g *Goal) AgentFiles(h *Host) []host.File {
 	if h.Node.ControlPlane || h.Node.Etcd {
 		minutes = 1
 	}
-	files := []host.File{{Path: at.Config, Content: asJSON(g.timerConfig(h)), Mode: 0o600},
+	files := []host.File{{Path: at.Config, Content: asJSON(g.On(model.HostID(h.Node.Name)).timerConfig(h)), Mode: 0o600},
 		{Path: at.Service, Content: fmt.Appendf(nil, h.ownUnit(keepService), g.Want.Name, at.Binary), Mode: 0o644},
 		{Path: at.Timer, Content: fmt.Appendf(nil, keepTimer, minutes), Mode: 0o644}}
 	if dir := g.File.Spec.Keep.TextfileFolder; dir != "" {

@@ -60,7 +60,7 @@ func (handmadeHost) prepare(g *Goal, h *Host, _ HostTraits) { g.keepComponents(h
 func (handmadeHost) route(_ *Goal, _ *Host, is model.Host, want *model.Host) {
 	keepEtcdRoute(is, want)
 	want.AnyRoute = true
-	if is.Keys.Known() {
+	if is.Keys.Known() && !is.BecomesWorker {
 		want.Keys = is.Keys
 	}
 	if hasRoute(is.Via) || want.Roles.Has(model.NoNode) {
@@ -107,7 +107,7 @@ func (g *Goal) staying(set model.HostSet, have model.Cluster) model.HostSet {
 	ids := lists.Map(set.List(), func(id model.HostID) model.HostID { return cmp.Or(g.MovedFrom(string(id)), id) })
 	return model.SetOf(slices.DeleteFunc(ids, func(id model.HostID) bool {
 		h, seen := have.Hosts[id]
-		return g.Departs(id, seen && !h.Unlisted)
+		return g.Departs(id, seen && !h.Unlisted) || g.Demotes(id, &h)
 	})...)
 }
 
@@ -115,4 +115,10 @@ func (g *Goal) staying(set model.HostSet, have model.Cluster) model.HostSet {
 // was lost before a restore.
 func (g *Goal) Departs(id model.HostID, seen bool) bool {
 	return g.Hosts[id] == nil && (seen || g.IsLost(string(id)) || g.File != nil && g.File.IsFound(string(id)))
+}
+
+// Demotes reports whether an adopted or cloned control plane node is becoming a worker or, as far as the file shows, has become one.
+func (g *Goal) Demotes(id model.HostID, have *model.Host) bool {
+	adoptedWithServer := g.Host(id).Origin == model.FoundUnits && g.File.Runs(string(id), model.APIServer)
+	return have.BecomesWorker || (adoptedWithServer && have.Roles == model.Worker)
 }

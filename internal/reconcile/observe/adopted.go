@@ -1,6 +1,8 @@
 package observe
 
 import (
+	"net"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
@@ -62,4 +64,24 @@ func acceptCertificate(h *model.Host) {
 	if h.Ready.Is(true) {
 		h.ServesName = model.Is(true)
 	}
+}
+
+// becomesWorker computes model.Host.BecomesWorker.
+func becomesWorker(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) bool {
+	adopted := h.Origin.Found() || g.Layout.Origins.Cloned(model.Kubelet)
+	isWorker := h.Up() && h.Roles == model.Worker && h.LeftOut == "" && f.Services[model.Kubelet].Installed
+	if !adopted || !isWorker || endpointIsOwnServer(g) {
+		return false
+	}
+
+	adoptedAsWorker := g.File.IsFound(string(id)) && !g.File.Runs(string(id), model.APIServer) // it may have a unit that it never used
+	hasServer := h.Runs(model.APIServer) || (f.Services[model.APIServer].Installed && !adoptedAsWorker)
+	return f.Demoting || hasServer || h.Etcd.Member.Not(model.NoMember)
+}
+
+// endpointIsOwnServer reports whether, on a control plane node, the endpoint may lead only to that node's API server.
+func endpointIsOwnServer(g *goal.Goal) bool {
+	name, port, _ := net.SplitHostPort(g.Base.Endpoint())
+	external := g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer
+	return g.Base.Local() || (external && inspect.Loopback(name) && port == g.Layout.APIServer.Port)
 }

@@ -56,6 +56,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 		}
 		h.Etcd.Member = o.Etcd.member(id, f)
 		h.Node = o.API.reported(id, o.API.node(g, id, c.CAsCreated), h.Components[model.Kubelet].Version)
+		h.BecomesWorker = becomesWorker(&h, g, id, f)
 		h.Departed = o.API.noted(id, c.CAsCreated)
 		if h.Unlisted = o.unlisted(g, id); h.Unlisted && f.Err != nil {
 			h = byEtcd(h, o.Etcd.Status[id])
@@ -92,7 +93,7 @@ func assembleHost(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, 
 	want := g.Host(id)
 	h.Reached = model.Is(true)
 
-	problems := obstacles(g, o, id, f)
+	problems := obstacles(g.On(id), o, id, f)
 	skipped := leftOut(g, o, id, f)
 	o.Obstacles[id] = problems
 	if len(problems) == 0 {

@@ -22,12 +22,13 @@ func (o *Observation) hostOfUnitMember(m etcd.Member) model.HostID {
 	return name
 }
 
-// withEtcdCAKey adds the key of etcd's CA to the files of a control plane node, if etcd is a unit beside kubeadm's static pods.
+// withEtcdCAKey adds the key of etcd's CA to the files of a control plane node, if spec.adopted.etcdUnit is set.
 // Installers may keep it on dedicated members only, or on the first one.
 func withEtcdCAKey(g *goal.Goal, facts map[model.HostID]inspect.Facts, files map[string][]byte) map[string][]byte {
 	at := g.Layout.PKI
-	besidePods := g.Layout.Origins.Cloned(model.Etcd) && g.Layout.Origins.Kubeadm()
-	if !besidePods || files[at.SAKey] == nil || files[at.EtcdCA.Key] != nil {
+	dedicated := at.EtcdCAKeyOptional && at.EtcdCA.Key != at.CA.Key && g.File.Spec.Adopted.EtcdUnit
+	mayBorrow := dedicated || g.Layout.Origins.EtcdBesidePods()
+	if !mayBorrow || files[at.SAKey] == nil || files[at.EtcdCA.Key] != nil {
 		return files
 	}
 	for _, member := range g.Base.Members {

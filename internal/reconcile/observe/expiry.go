@@ -101,7 +101,7 @@ func (h *hostExpiries) cas() {
 			renewal: how})
 	}
 	for _, ca := range pki.CAs {
-		at := ca.Path(h.Goal.Layout.PKI)
+		at := ca.Path(h.Goal.LayoutOn(h.id).PKI)
 		if end, err := pki.CAExpiry(h.facts.Files[at]); err == nil {
 			fix := extendCA
 			how := renewByExtending
@@ -191,7 +191,7 @@ func (h *hostExpiries) kubelet() {
 }
 
 func (h *hostExpiries) manual() {
-	at := h.Goal.Layout
+	at := h.Goal.LayoutOn(h.id)
 	if c, err := pki.First(h.facts.KubeletEmbedded); err == nil {
 		e := Expiry{Kind: ManualExpiry, Name: path.Base(at.Kubelet.Kubeconfig), Path: at.Kubelet.Kubeconfig,
 			What: "the client certificate in " + at.Kubelet.Kubeconfig,

@@ -14,7 +14,7 @@ import (
 
 // Inventories returns those of all hosts, or nil if the cluster has none.
 func (o *Observation) Inventories() map[model.HostID]inventory.Inventory {
-	if !o.Have.Origins.Cloned(model.Kubelet) {
+	if !o.Have.Origins.Adopted() {
 		return nil
 	}
 
@@ -30,12 +30,12 @@ func (h *hostExpiries) inUse() {
 	for _, s := range h.facts.Inventory.Services() {
 		for _, cred := range s.Credentials {
 			cert, err := pki.First(cred.PEM)
-			if err != nil {
+			if err != nil || cred.ForBootstrap {
 				continue
 			}
 
 			path := plain.Line(cred.Path)
-			e := Expiry{Kind: ManualExpiry, Name: path, Path: path, Fix: renewalAdvice(s, cred),
+			e := Expiry{Kind: ManualExpiry, Name: path, Path: path, Fix: h.renewalAdvice(s, cred),
 				What: fmt.Sprintf("the certificate that %s uses (%s)", plain.Line(s.String()), path)}
 			if cred.Rotates() {
 				e.Kind = KubeletExpiry
@@ -45,8 +45,8 @@ func (h *hostExpiries) inUse() {
 	}
 }
 
-func renewalAdvice(s inventory.Service, cred inventory.Credential) string {
-	then := "restart " + plain.Line(s.Name)
+func (h *hostExpiries) renewalAdvice(s inventory.Service, cred inventory.Credential) string {
+	then := "restart " + plain.Line(s.String())
 	if s.Name == inventory.CNI {
 		then = "update any Secret from which the plugin's pods get a copy"
 	}
@@ -54,7 +54,7 @@ func renewalAdvice(s inventory.Service, cred inventory.Credential) string {
 	switch {
 	case cred.Rotates():
 		return "the kubelet should have rotated it by now: find its CSR (`kubectl get csr`) and approve it, or check the kubelet's log"
-	case cred.Key == "":
+	case cred.Key == "" || h.Goal.Layout.Origins.Kubeadm():
 		return "have its issuer renew it, then " + then
 	}
 	return fmt.Sprintf("add `%s: %s` to spec.adopted.certificates and run `quorate apply`, or have its issuer renew it; then %s",

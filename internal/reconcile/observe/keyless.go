@@ -12,7 +12,7 @@ import (
 // withoutCAKeys falls back to incomplete sets of keys when no reachable host has a complete one. It uses the sets that lack the fewest CA
 // keys, so that a key which one node still has is copied to the others.
 func (k *Keyring) withoutCAKeys(g *goal.Goal, sets map[model.HostID]pki.Shared) {
-	fewest := 2
+	fewest := len(pki.CAs)
 	for _, s := range sets {
 		fewest = min(fewest, len(s.MissingKeys()))
 	}
@@ -22,7 +22,16 @@ func (k *Keyring) withoutCAKeys(g *goal.Goal, sets map[model.HostID]pki.Shared) 
 			admins = append(admins, k.facts[id].Admins...)
 		}
 	}
+	var etcdClient pki.Signer // a host with its own paths has none
+	for _, s := range sets {
+		if s.EtcdClient.Cert != nil && s.EtcdClient.Key != nil {
+			etcdClient = s.EtcdClient
+		}
+	}
 	for id, s := range sets {
+		if s.EtcdClient.Key == nil {
+			s.EtcdClient = etcdClient
+		}
 		if len(s.MissingKeys()) == fewest {
 			k.held[id] = s.WithAdmin(time.Now(), admins...)
 			delete(k.partial, id)
@@ -42,7 +51,7 @@ func missingKeys(g *goal.Goal, shared *pki.Shared) (missing model.MissingKeys) {
 	case shared.CA.Missing != "" && g.Layout.Origins.Adopted():
 		fix += ", or set spec.pki.caKeyFile to a copy on this machine"
 	}
-	return model.MissingKeys{CA: shared.CA.Missing != "",
+	return model.MissingKeys{CA: shared.CA.Missing+shared.EtcdCA.Missing != "",
 		Why: model.Problemf("no reachable control plane node has %s", strings.Join(shared.MissingKeys(), " or ")).WithFix("%s", fix)}
 }
 

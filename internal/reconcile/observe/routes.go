@@ -128,7 +128,8 @@ func withoutExternalNginx(g *goal.Goal, f inspect.Facts) inspect.Facts {
 // proxied reports whether the API server port on a host's loopback belongs to a proxy rather than an API server.
 func proxied(g *goal.Goal, id model.HostID, f inspect.Facts) bool {
 	nginx := f.Services[model.Nginx].Installed && strings.HasSuffix(g.Base.Endpoint(), ":"+g.Layout.APIServer.Port)
-	return !g.Host(id).Node.ControlPlane && !f.Services[model.APIServer].Installed && (g.Base.Local() || f.Up(model.Balancer) || nginx)
+	hasServer := f.Services[model.APIServer].Installed && (!f.Demoting || f.Up(model.APIServer))
+	return !g.Host(id).Node.ControlPlane && !hasServer && (g.Base.Local() || f.Up(model.Balancer) || nginx)
 }
 
 // virtualIPs returns the virtual IPs of the cluster's load balancers: the one in the file, and any that a Keepalived or quorate-lb still

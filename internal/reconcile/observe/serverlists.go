@@ -15,7 +15,7 @@ func (o *Observation) HostAt(address string) model.HostID { return o.at(o.Goal, 
 func (o *Observation) leaves(address string) bool {
 	id := o.HostAt(address)
 	_, seen := o.Facts[id]
-	return o.Goal.Departs(id, seen && !o.unlisted(o.Goal, id))
+	return o.Goal.Departs(id, seen && !o.unlisted(o.Goal, id)) || o.Have.Hosts[id].BecomesWorker
 }
 
 // markOutdatedLists marks the adopted configurations that list a host that is leaving, or lack one that is joining. Otherwise they count as

@@ -58,7 +58,9 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 		s.NamesLoopback = s.NamesLoopback || !queried // so that the first inspection covers a quorate-lb that may be there
 		s.NewMember = queried && f.Err == nil && (f.Bootstrapped || !f.Data && f.EtcdFlags == nil)
 		s.Blank, s.Certs = queried && (f.Blank() || f.Ours()), f.Files
-		s.Renewable = f.Inventory.Renewable()
+		if !at.Origins.Kubeadm() {
+			s.Renewable = f.Inventory.Renewable()
+		}
 		if h.Has(spec.RoleControlPlane) || h.Has(spec.RoleWorker) { // another host may have taken a node's previous address
 			s.PodCIDR = cmp.Or(s.PodCIDR, routes[address])
 		}

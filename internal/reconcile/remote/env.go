@@ -36,7 +36,7 @@ type Env struct {
 	KubeletLostFiles bool
 	// KubeVIPToReissue is the path of a user's kubeconfig that kube-vip mounts, if its CA is being replaced.
 	KubeVIPToReissue string
-	// Inventories are what the services on each host use, if the cluster has hand-written units.
+	// Inventories are what the services on each host use, if the cluster is adopted.
 	Inventories map[model.HostID]inventory.Inventory
 	// Listed are the observed etcd members, by host.
 	Listed map[model.HostID]etcd.Member
@@ -118,11 +118,11 @@ func (e Env) Desired(id model.HostID) (*goal.Host, error) {
 	return h, nil
 }
 
-// IsLeaving reports whether an address belongs to a host that was removed from the file.
+// IsLeaving reports whether an address belongs to a host that was removed from the file, or from the control plane.
 func (e Env) IsLeaving(address string) bool {
 	id := e.At(address)
 	h, seen := e.Have.Hosts[id]
-	return e.Goal.Departs(id, seen && !h.Unlisted)
+	return e.Goal.Departs(id, seen && !h.Unlisted) || e.Goal.Demotes(id, &h)
 }
 
 // Draining holds the operator's settings for all drains.

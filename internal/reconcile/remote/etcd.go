@@ -36,7 +36,7 @@ func SaveSnapshot(ctx context.Context, e Env, members []model.HostID) error {
 	}
 	var errs []error
 	for _, id := range members {
-		snap, err := etcd.SaveSnapshot(ctx, e.On(id), e.Goal.Layout)
+		snap, err := etcd.SaveSnapshot(ctx, e.On(id), e.Goal.LayoutOn(id))
 		if err == nil {
 			e.Say("%s: snapshot %s (%s)", id, snap.Path, snap)
 			return nil

@@ -24,13 +24,7 @@ func FirstKubeletCertificate(ctx context.Context, e Env, h *goal.Host) ([]host.F
 	}
 	// Kubernetes does not approve requests for serving certificates, and kubectl logs and exec would fail until someone does.
 	if h.Inputs.Spec.KubeletConfiguration["serverTLSBootstrap"] == true && len(e.KubeletServing) == 0 {
-		serving := pki.KubeletServing(h.Node)
-		serving.Algorithm = h.Inputs.Spec.PKI.KeyAlgorithm
-		cert, key, err := pki.Issue(*e.Shared, serving, time.Now())
-		if err != nil {
-			return nil, err
-		}
-		if err := WriteKubeletServing(ctx, e, cert, key); err != nil {
+		if err := IssueKubeletServing(ctx, e, h, e.Goal.Layout.Kubelet.ServerPEM()); err != nil {
 			return nil, err
 		}
 	}
@@ -38,7 +32,21 @@ func FirstKubeletCertificate(ctx context.Context, e Env, h *goal.Host) ([]host.F
 }
 
 func WriteKubeletServing(ctx context.Context, e Env, cert, key []byte) error {
-	current := e.Goal.Layout.Kubelet.ServerPEM()
+	return writeKubeletServing(ctx, e, cert, key, e.Goal.Layout.Kubelet.ServerPEM())
+}
+
+// IssueKubeletServing issues a serving certificate, and points the kubelet's link for its current one to it.
+func IssueKubeletServing(ctx context.Context, e Env, h *goal.Host, link string) error {
+	serving := pki.KubeletServing(h.Node)
+	serving.Algorithm = h.Inputs.Spec.PKI.KeyAlgorithm
+	cert, key, err := pki.Issue(*e.Shared, serving, time.Now())
+	if err != nil {
+		return err
+	}
+	return writeKubeletServing(ctx, e, cert, key, link)
+}
+
+func writeKubeletServing(ctx context.Context, e Env, cert, key []byte, current string) error {
 	file := host.File{Path: path.Join(path.Dir(current), "kubelet-server-quorate.pem"), Content: slices.Concat(cert, key), Mode: 0o600,
 		Secret: true}
 	if err := Write(ctx, e, []host.File{file}); err != nil {

@@ -28,7 +28,7 @@ var adoptedScenes = []scene{
 	{name: "adopted-back", made: "cp1 cp2 cp3|w1", file: "cp1 cp2|w1", was: steptest.KubeadmOutside, ways: steptest.KubeadmOutside,
 		adopted: true, then: []string{"removed cp3"}},
 	{name: "adopted-demote", made: "cp1 cp2 cp3|w1", file: "cp1 cp2|cp3 w1", was: steptest.KubeadmOutside, ways: steptest.KubeadmOutside,
-		adopted: true},
+		adopted: true, risk: plan.Exposed},
 	{name: "adopted-promote", made: "cp1|w1 w2", file: "cp1 w1|w2", was: steptest.KubeadmOutside, ways: steptest.KubeadmOutside,
 		adopted: true, risk: plan.Exposed},
 	{name: "adopted-only-server-leaves", made: "cp1|w1", file: "cp2|w1", was: steptest.KubeadmFixed, ways: steptest.KubeadmFixed,

@@ -65,6 +65,7 @@ var changes = []struct {
 	{adopted + "a worker leaves", "cp1", "cp1", "w1 w2", "w1", false, false, steptest.KubeadmFixed, steptest.KubeadmFixed},
 	{adopted + "shrink", "cp1 cp2 cp3", "cp1", "w1", "w1", false, false, steptest.KubeadmOutside, steptest.KubeadmOutside},
 	{adopted + "replace", "cp1 cp2 cp3", "cp2 cp3 cp4", "w1", "w1", false, false, steptest.Kubeadm, steptest.Kubeadm},
+	{adopted + "demote", "cp1 cp2 cp3", "cp1", "w1", "cp2 cp3 w1", false, false, steptest.KubeadmOutside, steptest.KubeadmOutside},
 	{handmade + "shrink", "cp1 cp2 cp3", "cp1", "w1", "w1", false, false, "", ""},
 	{handmade + "a worker leaves", "cp1 cp2 cp3", "cp1 cp2 cp3", "w1 w2", "w1", false, false, "", ""},
 	{handmade + "a worker joins", "cp1", "cp1", "w1", "w1 w2", false, false, "", ""},

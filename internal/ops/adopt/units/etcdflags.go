@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // etcd's own defaults.
@@ -21,38 +22,25 @@ const (
 	defaultPeerURL   = "http://localhost:2380"
 )
 
-// readEtcdConfigs replaces the flags of each etcd that has --config-file with the settings in that file, as etcd does.
+// readEtcdConfigs reads the --config-file of each etcd, unless it came with the files of the unit.
 func (h *Host) readEtcdConfigs(ctx context.Context, from host.Host) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 
 	for i, s := range h.Services {
 		path := s.Flag("config-file")
-		if !isEtcd(s) || path == "" {
+		if !isEtcd(s) || !s.flags.LacksConfigFile() {
 			continue
 		}
 
 		text, err := from.ReadFile(ctx, path)
 		if err == nil {
-			h.Services[i].flags, err = configFlags(path, string(text))
+			h.Services[i].flags, err = edit.EtcdConfigFlags(edit.File{Path: path, Text: string(text)})
 		}
 		if err != nil {
 			h.Problem = "read " + path + ": " + host.Reason(err, from.Name())
 		}
 	}
-}
-
-func configFlags(path, text string) (edit.Flags, error) {
-	args := []string{"--config-file=" + path}
-	toFlag := strings.NewReplacer("client-transport-security-", "", "peer-transport-security-", "peer-")
-
-	_, err := edit.ReplaceScalars(text, func(keys []string, value string) string {
-		if value != "" && value != "null" && value != "~" {
-			args = append(args, "--"+toFlag.Replace(strings.Join(keys, "-"))+"="+value)
-		}
-		return value
-	})
-	return edit.ReadArguments(args), err
 }
 
 func (h Host) etcdClientURL() *url.URL {
@@ -117,6 +105,7 @@ func (m *maker) etcdListeners() {
 		}
 	}
 
-	record(spec.EtcdClients, m.first.etcdClientURL())
-	record(spec.EtcdPeers, m.first.etcdPeerURL())
+	member, _ := lists.Find(m.Hosts, func(h Host) bool { return h.runs(model.Etcd) })
+	record(spec.EtcdClients, member.etcdClientURL())
+	record(spec.EtcdPeers, member.etcdPeerURL())
 }

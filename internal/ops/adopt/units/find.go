@@ -62,6 +62,7 @@ func Find(ctx context.Context, seeds []host.Host, caKey []byte, connect func(nam
 		}
 	}
 	c.dropLeftovers()
+	c.dropUnrelatedEtcds()
 	for i, h := range c.Hosts {
 		if h.Address == "" {
 			c.Hosts[i].Address = h.own(c.named())
@@ -113,8 +114,7 @@ func (c Cluster) named() (out []string) {
 			for _, at := range s.flags.List("etcd-servers") {
 				add(at)
 			}
-			for _, member := range s.flags.List("initial-cluster") {
-				_, at, _ := strings.Cut(member, "=")
+			for _, at := range s.initialCluster() {
 				add(at)
 			}
 			add(s.flags.One("advertise-address"))

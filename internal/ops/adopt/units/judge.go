@@ -199,7 +199,8 @@ func (c Cluster) keys(g *Findings) {
 	for _, ca := range lists.Set(cas) {
 		if !found[ca] {
 			g.add(strings.Join(c.controlPlanes(), ", "), "the key of "+ca+" was found on no host",
-				"certificates cannot be issued: you need it before hosts join or leave, or addresses change")
+				"certificates cannot be renewed or issued, so hosts cannot join or change their addresses: "+
+					"put it next to the certificate on a control plane node, or pass a Kubernetes CA's key to adopt with --ca-key")
 		}
 	}
 	for _, id := range lists.Set(shared) {
@@ -238,12 +239,7 @@ func (c Cluster) names(g *Findings) {
 		s, _ := h.Service("kube-apiserver")
 		g.compare(h.Name, "--etcd-servers of kube-apiserver", s.flags.List("etcd-servers"), etcd, "etcd")
 		s, _ = h.Service("etcd")
-		var members []string
-		for _, m := range s.flags.List("initial-cluster") {
-			_, at, _ := strings.Cut(m, "=")
-			members = append(members, at)
-		}
-		g.compare(h.Name, "--initial-cluster of etcd", members, etcd, "etcd")
+		g.compare(h.Name, "--initial-cluster of etcd", s.initialCluster(), etcd, "etcd")
 		for _, b := range h.Balancers {
 			for _, p := range b.Pools {
 				g.compare(h.Name, "pool "+p.Name+" of "+b.Path, p.Servers, api, "an API server")

@@ -149,7 +149,7 @@ func Inspect(ctx context.Context, h host.Host) Host {
 	out.dropOtherEtcds()
 	out.uses = inventory.Parse(a, out.unitOf)
 	if out.uses.LacksComponents() && slices.ContainsFunc(inventory.Core, out.runs) {
-		out.Problem = "the search for the files that its components use did not finish"
+		out.Problem = inventory.ErrIncomplete.Error()
 		return out
 	}
 	want := out.wanted(strings.Fields(a.Text("homes")))
@@ -208,9 +208,15 @@ func readService(a host.Reply, component, unit, program string, argv []string) S
 		s.Problem = err.Error()
 		return s
 	}
+	isWrapped := len(argv) > 0 && path.Base(argv[0]) != path.Base(u.Binary())
+	if isEtcd(s) && isWrapped && !u.Flags().Has("data-dir") { // etcd's defaults would be mistaken for its settings
+		s.Problem = "its unit starts " + u.Binary() + " instead of etcd itself"
+		return s
+	}
+
 	s.take(u.ResolvedFlags())
 	s.dir = u.WorkingDirectory()
-	if component != "nginx" && len(argv) > 0 && path.Base(argv[0]) == path.Base(u.Binary()) { // nginx overwrites its arguments
+	if component != "nginx" && len(argv) > 0 && !isWrapped { // nginx overwrites its arguments
 		s.Changed = !edit.ReadArguments(argv[1:]).Equal(edit.ReadArguments(u.Words()))
 	}
 	return s

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
@@ -85,6 +86,11 @@ func (m *maker) compose() {
 			m.NodesErr)
 		return
 	}
+	if !slices.ContainsFunc(m.Hosts, func(h Host) bool { return h.runs(model.Etcd) }) {
+		m.refuse("no host runs etcd as a systemd unit; if its members are on other hosts, name each with --host, and adopt again")
+		return
+	}
+	m.checkMembers()
 	m.file = spec.Cluster{APIVersion: spec.APIVersion, Kind: spec.Kind, Metadata: spec.Metadata{Name: cmp.Or(m.Name, "kubernetes")}}
 	s := &m.file.Spec
 	s.Kubernetes, s.SSH = spec.Kubernetes{Version: service.ImageVersion(":" + m.Version)}, m.SSH
@@ -98,8 +104,9 @@ func (m *maker) compose() {
 	m.ignoreOtherBalancers()
 	m.hosts()
 	m.places()
+	m.recordPorts()
 	m.etcdListeners()
-	m.authorities()
+	m.localCAKey()
 	m.certificates()
 	m.endpoint()
 	s.RecordAdoptedEtcd(m.etcdVersion)
@@ -146,7 +153,10 @@ func (h Host) runs(v model.Component) bool {
 // ignoreOtherBalancers forgets the load balancers that neither forward to the API server's port nor listen on the port that clients use,
 // such as one for an ingress controller.
 func (m *maker) ignoreOtherBalancers() {
-	_, port := m.server()
+	port := ""
+	if servers := m.servers(); len(servers) > 0 {
+		port = portOf(servers[0])
+	}
 	toAPI := func(p Pool) bool { return hasPort(p.Servers, m.apiPort()) || hasPort(p.listen, port) }
 	only := func(h Host) Host {
 		h.Balancers = lists.Where(h.Balancers, func(b Balancer) bool { return slices.ContainsFunc(b.Pools, toAPI) })
@@ -189,15 +199,42 @@ func components() (out []model.Component) {
 
 // reserved reports whether pods are kept off a control plane node, and have a worker to run on.
 func (m *maker) reserved(h Host) bool {
-	isWorker := func(h Host) bool { return h.runs(model.Kubelet) && !h.runs(model.APIServer) }
-	return slices.Contains(m.repelPods, h.Address) && slices.ContainsFunc(m.Hosts, isWorker)
+	return slices.Contains(m.repelPods, h.Address) && m.hasWorkers()
+}
+
+func (c Cluster) hasWorkers() bool {
+	return slices.ContainsFunc(c.Hosts, func(h Host) bool { return h.runs(model.Kubelet) && !h.runs(model.APIServer) })
+}
+
+func (m *maker) nameOf(h Host) string { return cmp.Or(m.Nodes[h.Address], strings.ToLower(h.Name)) }
+
+// roles returns none for a load balancer host, or one that is not part of the cluster.
+func (m *maker) roles(h Host) (roles []string) {
+	if h.runs(model.APIServer) {
+		roles = append(roles, spec.RoleControlPlane)
+	}
+	if h.runs(model.Etcd) && m.file.Spec.Adopted.EtcdUnit {
+		roles = append(roles, spec.RoleEtcd)
+	}
+	if reserved := h.runs(model.APIServer) && m.reserved(h); h.runs(model.Kubelet) && !reserved {
+		roles = append(roles, spec.RoleWorker)
+	}
+	return roles
 }
 
 func (m *maker) hosts() {
 	s := &m.file.Spec
+	if slices.ContainsFunc(m.Hosts, func(h Host) bool { return h.runs(model.APIServer) != h.runs(model.Etcd) }) {
+		s.Etcd.Topology = spec.TopologyExternal
+		s.Adopted.EtcdUnit = true
+	}
+
 	for _, h := range m.Hosts {
-		name := cmp.Or(m.Nodes[h.Address], strings.ToLower(h.Name))
-		one := spec.Host{Name: name, Address: h.Address, Arch: spec.ArchKey(h.arch)}
+		name := m.nameOf(h)
+		one := spec.Host{Name: name, Address: h.Address, Arch: spec.ArchKey(h.arch), Roles: m.roles(h)}
+		if len(one.Roles) == 0 {
+			continue
+		}
 		_, one.SecondAddress, _ = strings.Cut(h.flag("kubelet", "node-ip"), ",")
 		if of, own := m.Of[h.by]; own {
 			one.SSH = of.SSH
@@ -205,23 +242,11 @@ func (m *maker) hosts() {
 				one.Address, one.InternalAddress = of.Address, h.Address
 			}
 		}
-		switch node := h.runs(model.Kubelet); {
-		case h.runs(model.APIServer) != h.runs(model.Etcd):
-			m.refuse("%s runs only one of etcd and the API server, but clusters with hand-written units are only supported if every control plane "+
-				"node runs both", name)
-		case h.runs(model.APIServer) && node && m.reserved(h):
-			one.Roles = []string{spec.RoleControlPlane}
-		case h.runs(model.APIServer) && node:
-			one.Roles = []string{spec.RoleControlPlane, spec.RoleWorker}
-		case h.runs(model.APIServer):
-			one.Roles = []string{spec.RoleControlPlane}
-			s.Adopted.Addresses[name] = h.Address
-		case node:
-			one.Roles = []string{spec.RoleWorker}
-		default:
-			continue // a load balancer host, or not part of the cluster
-		}
+
 		s.Hosts, s.Adopted.Hosts = append(s.Hosts, one), append(s.Adopted.Hosts, name)
+		if !h.runs(model.Kubelet) {
+			s.Adopted.Addresses[name] = h.Address
+		}
 		for _, v := range components() {
 			if h.runs(v) {
 				s.Adopted.Runs[v.String()] = append(s.Adopted.Runs[v.String()], name)
@@ -230,51 +255,55 @@ func (m *maker) hosts() {
 	}
 }
 
-// server returns the address in the kubelets' kubeconfigs or, if there are none, in a kubeconfig on the first control plane node.
-func (m *maker) server() (name, port string) {
-	server := ""
+// servers returns the addresses in the kubelets' kubeconfigs or, if there are none, in the kubeconfigs on the first control plane node.
+func (m *maker) servers() (all []*url.URL) {
+	var confs []Kubeconfig
 	for _, h := range m.Hosts {
 		at := h.flag("kubelet", "kubeconfig")
-		for _, c := range h.Confs {
-			if c.Path == at && c.Server != "" {
-				server = cmp.Or(server, c.Server)
-			}
+		confs = append(confs, lists.Where(h.Confs, func(c Kubeconfig) bool { return c.Path == at && c.Server != "" })...)
+	}
+	if len(confs) == 0 {
+		confs = m.first.Confs
+	}
+
+	for _, c := range confs {
+		if u, err := url.Parse(c.Server); err == nil && u.Hostname() != "" {
+			all = append(all, u)
 		}
 	}
-	for _, c := range m.first.Confs {
-		server = cmp.Or(server, c.Server)
-	}
-	u, err := url.Parse(server)
-	if err != nil {
-		return "", ""
-	}
-	return u.Hostname(), cmp.Or(u.Port(), "443")
+	return all
 }
+
+func portOf(server *url.URL) string { return cmp.Or(server.Port(), "443") }
+
+func isRemote(server *url.URL) bool { return !etcd.OnLoopback(server.String()) }
 
 // endpoint records the endpoint and the load balancer kind.
 func (m *maker) endpoint() {
-	s := &m.file.Spec
-	name, port := m.server()
-	if name == "" {
+	s, servers := &m.file.Spec, m.servers()
+	if len(servers) == 0 {
 		m.refuse("no kubelet or administrator kubeconfig specifies a server")
 		return
 	}
-	planes := m.controlPlanes()
-	at, ip := net.JoinHostPort(name, port), net.ParseIP(name)
-	switch local := name == "localhost" || ip != nil && ip.IsLoopback(); {
-	case local && len(s.Adopted.Runs[model.Nginx.String()]) > 0:
-		s.LoadBalancer.Kind, s.ControlPlaneEndpoint = spec.NginxBalancer, at
-	case local:
-		m.refuse("clients use %s, but no nginx with its own unit was found that forwards to the API servers: other node-local load "+
-			"balancers are not supported yet", at)
-	case len(planes) == 1 && name == m.first.Address:
+
+	server := servers[0]
+	if !isRemote(server) && len(s.Adopted.Runs[model.Nginx.String()]) > 0 {
+		s.LoadBalancer.Kind = spec.NginxBalancer
+		s.ControlPlaneEndpoint = net.JoinHostPort(server.Hostname(), portOf(server))
+		return
+	}
+	delete(s.Adopted.Runs, model.Nginx.String()) // any nginx is unrelated to the cluster
+
+	if remote, ok := lists.Find(servers, isRemote); ok { // control plane nodes may use their own API servers
+		server = remote
+	}
+	usesOwnServer := !isRemote(server) && portOf(server) == m.apiPort() && !m.hasWorkers()
+	if len(m.controlPlanes()) == 1 && (server.Hostname() == m.first.Address || usesOwnServer) {
 		s.LoadBalancer.Kind = spec.NoBalancer
-	default:
-		s.LoadBalancer.Kind, s.ControlPlaneEndpoint = spec.ExternalBalancer, at
+		return
 	}
-	if s.LoadBalancer.Kind != spec.NginxBalancer { // any nginx is unrelated to the cluster
-		delete(s.Adopted.Runs, model.Nginx.String())
-	}
+	s.LoadBalancer.Kind = spec.ExternalBalancer
+	s.ControlPlaneEndpoint = net.JoinHostPort(server.Hostname(), portOf(server))
 }
 
 // usual returns the default layout for a PKI directory, before the file's other overrides.

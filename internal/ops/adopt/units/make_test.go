@@ -1,6 +1,7 @@
 package units
 
 import (
+	"encoding/base64"
 	"maps"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/pkitest"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 const fileOfTwo = `# Written by quorate adopt on 2027-01-15. Anything not specified here keeps its existing configuration.
@@ -119,19 +121,66 @@ func TestFile(t *testing.T) {
 	if text, err := make(nginx(":6443", ":30443", ":8443", ":443")); err != nil || text != want {
 		t.Errorf("with an nginx on cp2 that is not for the API: %v\n%s", err, text)
 	}
-	etcd := file(t, "kube-etcd.service")
-	for says, more := range map[string]map[string]string{
-		"etcdData is /data/k8s/etcd/data on cp1 but /srv/etcd on cp2": {"file /etc/systemd/system/kube-etcd.service": strings.Replace(
-			etcd, "--data-dir=/data/k8s/etcd/data", "--data-dir=/srv/etcd", 1)},
-		"cp2 runs only one of etcd and the API server": {"running": "etcd 12 kube-etcd.service /opt/k8s/bin/etcd \n"},
+}
+
+func TestFileOfUnusualLayouts(t *testing.T) {
+	const (
+		etcdUnit  = "file /etc/systemd/system/kube-etcd.service"
+		etcd      = "etcd 12 kube-etcd.service /opt/k8s/bin/etcd\n"
+		api       = "kube-apiserver 11 kube-apiserver.service /opt/k8s/bin/kube-apiserver\n"
+		scheduler = "kube-scheduler 15 kube-scheduler.service /opt/k8s/bin/kube-scheduler\n"
+	)
+	certs := map[string]string{"ca": pemOf(t, "kubernetes-ca", true), "kubernetes": pemOf(t, "kubernetes", false)}
+	otherData := strings.Replace(file(t, "kube-etcd.service"), "--data-dir=/data/k8s/etcd/data", "--data-dir=/srv/etcd", 1)
+	wrapped := "etcd 12 kube-etcd.service /opt/k8s/bin/etcd " + base64.StdEncoding.EncodeToString([]byte("etcd\x00--name=b\x00")) + "\n"
+
+	for name, c := range map[string]struct {
+		address string // of the second host; the first lists 10.0.0.12 as a member
+		second  map[string]string
+		want    string // in the file or the report
+		refused bool
+	}{
+		"another data directory": {address: "10.0.0.12", second: map[string]string{etcdUnit: otherData},
+			want: "hostPaths:\n      cp2:\n        etcdData: /srv/etcd\n        etcdLog: /data/k8s/etcd/wal\n"},
+		"a dedicated member": {address: "10.0.0.12", second: map[string]string{"running": etcd},
+			want: "address: 10.0.0.12\n      roles:\n        - etcd\n"},
+		"another cluster's etcd": {address: "10.0.0.50",
+			second: map[string]string{"running": etcd, etcdUnit: "[Service]\nExecStart=/opt/k8s/bin/etcd\n"},
+			want:   "cp2: the etcd of unit kube-etcd is not the member"},
+		"a member that is down": {address: "10.0.0.12", second: map[string]string{"running": api},
+			want: "cp2 is listed as an etcd member, but runs no etcd unit", refused: true},
+		"an API server that is down": {address: "10.0.0.12", second: map[string]string{"running": etcd + scheduler},
+			want: "cp2 runs etcd and controllers, but no API server", refused: true},
+		"a script that starts etcd": {address: "10.0.0.12",
+			second: map[string]string{"running": api + wrapped, etcdUnit: "[Service]\nExecStart=/opt/start.sh\n"},
+			want:   "its unit starts /opt/start.sh", refused: true},
 	} {
-		if text, err := make(more); err == nil || !strings.Contains(err.Error(), says) || text != "" {
-			t.Errorf("%v; want %q\n%s", err, says, text)
+		maps.Copy(c.second, certs)
+		hosts := []host.Host{controlPlane(t, "cp1", "10.0.0.11", certs), controlPlane(t, "cp2", c.address, c.second)}
+		found := Find(t.Context(), hosts, nil, nil)
+		found.NodesErr, found.Version = "", "v1.36.3"
+
+		text, err := found.File(Options{SSH: spec.SSH{User: "root"}})
+
+		if all := string(text) + found.Report(err).Text(); (err != nil) != c.refused || !strings.Contains(all, c.want) {
+			t.Errorf("%s: %v; want %q in\n%s", name, err, c.want, text)
 		}
 	}
-	all["keys"] = ""
-	if _, err := make(nil); err == nil || !strings.Contains(err.Error(), "/etc/kubernetes/cert/ca-key.pem, mode 600") {
-		t.Errorf("without the CA's key: %v", err)
+}
+
+func TestFileWithoutTheCAKey(t *testing.T) {
+	text, report := adoptOne(t, map[string]string{"keys": ""})
+	testenv.Contains(t, text, "caKey: /etc/kubernetes/cert/ca-key.pem\n")
+	testenv.Contains(t, report, "was found on no host", "--ca-key")
+}
+
+func TestEndpointOnLoopbackWithoutNginx(t *testing.T) {
+	for port, want := range map[string]string{"6443": "kind: none", "8443": "127.0.0.1:8443\n  loadBalancer:\n    kind: external"} {
+		text, _ := adoptOne(t, map[string]string{
+			"running": "kube-apiserver 11 kube-apiserver.service /opt/k8s/bin/kube-apiserver\netcd 12 kube-etcd.service /opt/k8s/bin/etcd\n",
+			"conf /root/.kube/config": "kind: Config\ncurrent-context: a\ncontexts: [{name: a, context: {cluster: c, user: u}}]\n" +
+				"clusters: [{name: c, cluster: {server: 'https://127.0.0.1:" + port + "'}}]\nusers: [{name: u, user: {}}]\n"})
+		testenv.Contains(t, text, want)
 	}
 }
 

@@ -6,135 +6,193 @@ import (
 	"path"
 	"slices"
 
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 )
 
-// at returns a host's paths, ports and unit names, keyed as in the cluster file. It omits components that the host does not run.
-func (h Host) at() (paths, ports, units map[string]string) {
-	paths, ports, units = map[string]string{}, map[string]string{}, map[string]string{}
+// paths returns the paths that a host's components use, keyed as in the cluster file.
+func (h Host) paths() map[string]string {
+	api := func(name string) string { return h.flag("kube-apiserver", name) }
+	all := map[string]string{"kubeletKubeconfig": h.flag("kubelet", "kubeconfig")}
+
+	if h.runs(model.Nginx) {
+		all["loadBalancer"] = h.nginx().Path
+	}
+	if h.runs(model.APIServer) {
+		maps.Copy(all, map[string]string{"ca": api("client-ca-file"),
+			"serviceAccountKey": h.signingKey(), "serviceAccountPublicKey": h.publicKey,
+			"apiClient":    cmp.Or(api("kubelet-client-certificate"), api("tls-cert-file")),
+			"apiClientKey": cmp.Or(api("kubelet-client-key"), api("tls-private-key-file"))})
+	}
+	if h.runs(model.APIServer) || h.runs(model.Etcd) {
+		all["etcdCA"] = cmp.Or(h.flag("etcd", "trusted-ca-file"), api("etcd-cafile"), api("client-ca-file")) // without TLS, any will do
+		all["etcdClient"] = h.etcdClient().Cert
+		all["etcdClientKey"] = h.etcdClient().Key
+	}
+	if data := h.etcdData(); data != "" {
+		all["etcdData"] = data
+		all["etcdLog"] = cmp.Or(h.flag("etcd", "wal-dir"), path.Join(data, "member", "wal"))
+	}
+
+	known := map[string]string{}
+	for key, at := range all {
+		if at != "" {
+			known[key] = path.Clean(at)
+		}
+	}
+	return known
+}
+
+func (h Host) ports() map[string]string {
+	ports := map[string]string{}
+	if h.runs(model.APIServer) {
+		ports["apiServer"] = cmp.Or(h.flag("kube-apiserver", "secure-port"), "6443")
+	}
+	if h.runs(model.Etcd) {
+		ports["etcdClient"] = h.etcdClientURL().Port()
+		ports["etcdPeer"] = h.etcdPeerURL().Port()
+	}
+	return ports
+}
+
+func (h Host) units() map[string]string {
+	units := map[string]string{}
 	for _, v := range components() {
-		if h.runs(v) {
-			s, _ := h.Service(h.program(v))
+		if s, _ := h.Service(h.program(v)); h.runs(v) {
 			units[v.String()] = s.Unit
 		}
 	}
-	if h.runs(model.Nginx) {
-		paths["loadBalancer"] = h.nginx().Path
-	}
-	if at := h.flag("kubelet", "kubeconfig"); at != "" {
-		paths["kubeletKubeconfig"] = at
-	}
-	if !h.runs(model.APIServer) {
-		return paths, ports, units
-	}
-	api := func(name string) string { return h.flag("kube-apiserver", name) }
-	etcdCA := cmp.Or(h.flag("etcd", "trusted-ca-file"), api("etcd-cafile"), api("client-ca-file")) // without TLS, any will do
-	for key, to := range map[string]string{"ca": api("client-ca-file"), "etcdCA": etcdCA,
-		"serviceAccountKey": h.signingKey(), "serviceAccountPublicKey": h.publicKey,
-		"etcdClient": h.etcdClient().Cert, "etcdClientKey": h.etcdClient().Key,
-		"apiClient":    cmp.Or(api("kubelet-client-certificate"), api("tls-cert-file")),
-		"apiClientKey": cmp.Or(api("kubelet-client-key"), api("tls-private-key-file")),
-		"etcdData":     h.etcdData(), "etcdLog": h.flag("etcd", "wal-dir")} {
-		if to != "" {
-			paths[key] = path.Clean(to)
-		}
-	}
-	ports["apiServer"] = cmp.Or(api("secure-port"), "6443")
-	ports["etcdClient"] = h.etcdClientURL().Port()
-	ports["etcdPeer"] = h.etcdPeerURL().Port()
-	return paths, ports, units
+	return units
 }
 
-// places records the paths, ports and unit names that differ from the defaults. The file has one value for all hosts, so the hosts must
-// agree.
-func (m *maker) places() {
-	paths, ports, units := m.first.at()
-	for _, h := range m.Hosts {
-		p, o, u := h.at()
-		for _, pair := range [][2]map[string]string{{paths, p}, {ports, o}, {units, u}} {
-			for _, key := range slices.Sorted(maps.Keys(pair[1])) {
-				switch has, known := pair[0][key]; {
-				case !known:
-					pair[0][key] = pair[1][key]
-				case has != pair[1][key]:
-					m.refuse("%s is %s on %s but %s on %s, and the file only supports one value for all hosts",
-						key, has, m.first.Name, pair[1][key], h.Name)
-				}
-			}
-		}
+// firstValues merges the hosts' values. The first host that has a key decides.
+func (m *maker) firstValues(of func(Host) map[string]string) map[string]string {
+	merged := map[string]string{}
+	for _, h := range slices.Backward(m.Hosts) {
+		maps.Copy(merged, of(h))
 	}
+	return merged
+}
+
+// places records the paths and unit names that differ from the defaults, and those in which a host differs from the others.
+func (m *maker) places() {
+	paths := m.firstValues(m.pathsWithKeys)
 	for _, need := range []string{"ca", "etcdCA", "serviceAccountKey", "serviceAccountPublicKey", "etcdClient", "etcdClientKey", "apiClient",
 		"apiClientKey", "etcdData"} {
 		if paths[need] == "" {
 			m.refuse("%s could not be determined from the flags of etcd and the API server", need)
 		}
 	}
-	pki := path.Dir(paths["ca"])
-	at, a := usual(pki), m.file.Spec.Adopted
-	a.Paths, a.Ports, a.Units = map[string]string{}, map[string]string{}, map[string]string{}
-	if pki != usual("").PKI.Dir {
-		a.Paths["pki"] = pki
+
+	a := m.file.Spec.Adopted
+	dir := path.Dir(paths["ca"])
+	a.Paths = otherPaths(usual(dir), paths)
+	if dir != usual("").PKI.Dir {
+		a.Paths["pki"] = dir
 	}
+	a.Units = otherUnits(usual(dir), m.firstValues(Host.units))
+
+	common := layout.Systemd().With(a.Paths, nil, a.Units)
+	a.HostPaths = m.byHost(func(h Host) map[string]string { return otherPaths(common, m.pathsWithKeys(h)) })
+	a.HostUnits = m.byHost(func(h Host) map[string]string { return otherUnits(common, h.units()) })
+}
+
+// otherPaths returns the entries that a layout needs to have these paths.
+func otherPaths(at layout.Layout, paths map[string]string) map[string]string {
+	other := map[string]string{}
+	if data := paths["etcdData"]; data != "" && data != at.Etcd.Data {
+		other["etcdData"] = data
+		at = at.With(other, nil, nil) // this moves the default of etcdLog
+	}
+
 	for key, is := range paths {
 		if at.Path(key) != is {
-			a.Paths[key] = is
+			other[key] = is
 		}
 	}
-	for key, is := range ports {
-		if is != map[string]string{"apiServer": at.APIServer.Port, "etcdClient": at.Etcd.ClientPort, "etcdPeer": at.Etcd.PeerPort}[key] {
-			a.Ports[key] = is
-		}
-	}
+	return other
+}
+
+func otherUnits(at layout.Layout, units map[string]string) map[string]string {
+	other := map[string]string{}
 	for _, v := range components() {
 		if is := units[v.String()]; is != "" && is != at.Unit(v) {
-			a.Units[v.String()] = is
+			other[v.String()] = is
 		}
 	}
+	return other
 }
 
-// authorities finds the CA keys. quorate needs them to issue itself a client certificate whenever it queries etcd or the API.
-func (m *maker) authorities() {
-	paths, _, _ := m.first.at()
-	a := m.file.Spec.Adopted
-	ca := m.keyOf(paths["ca"])
-	if ca == "" && m.CAKeyFile != "" {
-		i := slices.IndexFunc(m.first.Certs, func(c Certificate) bool { return c.Path == paths["ca"] })
-		if i < 0 {
-			m.refuse("%s was not found on %s", paths["ca"], m.first.Name)
-			return
+// byHost returns the values of the hosts in the file that have any, or nil.
+func (m *maker) byHost(of func(Host) map[string]string) map[string]map[string]string {
+	all := map[string]map[string]string{}
+	for _, h := range m.Hosts {
+		if values := of(h); len(values) > 0 && m.file.IsFound(m.nameOf(h)) {
+			all[m.nameOf(h)] = values
 		}
-		if _, is := pki.KeyOf(m.CAKey, [][]byte{m.first.Certs[i].text}); !is {
-			m.refuse("%s does not contain the key for %s", m.CAKeyFile, paths["ca"])
-			return
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return all
+}
+
+// recordPorts records the ports that differ from the defaults. The file has one value for all hosts, so the hosts must agree.
+func (m *maker) recordPorts() {
+	ports := m.firstValues(Host.ports)
+	for _, h := range m.Hosts {
+		own := h.ports()
+		for _, key := range slices.Sorted(maps.Keys(own)) {
+			if own[key] != ports[key] {
+				m.refuse("the port %s is %s on %s but %s on another host, and the file only supports one value for all hosts",
+					key, own[key], h.Name, ports[key])
+			}
 		}
-		ca, m.file.Spec.PKI.CAKeyFile = beside(paths["ca"]), m.CAKeyFile
 	}
-	if ca == "" {
-		m.refuse("the key for %s is not on any control plane node, and without it quorate cannot query the API or etcd: "+
-			"if it is on this machine, specify it with --ca-key; otherwise put it next to the certificate on one of them (%s, mode 600), run "+
-			"adopt again, and leave it there",
-			paths["ca"], beside(paths["ca"]))
-		return
+
+	at := usual("")
+	defaults := map[string]string{"apiServer": at.APIServer.Port, "etcdClient": at.Etcd.ClientPort, "etcdPeer": at.Etcd.PeerPort}
+	maps.DeleteFunc(ports, func(key, port string) bool { return port == defaults[key] })
+	m.file.Spec.Adopted.Ports = ports
+}
+
+// pathsWithKeys adds the keys of a host's CAs to its paths. A key that no host has gets the path at which quorate would look for it.
+func (m *maker) pathsWithKeys(h Host) map[string]string {
+	paths := h.paths()
+	if ca := paths["etcdCA"]; ca != "" {
+		paths["etcdCAKey"] = cmp.Or(m.keyOf(ca), beside(ca))
 	}
-	etcd := m.keyOf(paths["etcdCA"])
-	if paths["etcdCA"] == paths["ca"] {
-		etcd = ca
-	}
-	if etcd == "" {
-		m.refuse("the key for %s is not on any control plane node, and without it quorate cannot query etcd: "+
-			"put it next to the certificate on one of them (%s, mode 600), run adopt again, and "+
-			"leave it there", paths["etcdCA"], beside(paths["etcdCA"]))
-		return
-	}
+
 	// Nothing is issued from the aggregation layer's CA, whose key is rarely kept, so the cluster CA stands in for it.
-	for key, is := range map[string]string{"caKey": ca, "etcdCA": paths["etcdCA"], "etcdCAKey": etcd, "frontProxyCA": paths["ca"],
-		"frontProxyCAKey": ca} {
-		a.Paths[key] = is
+	if ca := paths["ca"]; ca != "" {
+		paths["caKey"] = cmp.Or(m.keyOf(ca), beside(ca))
+		paths["frontProxyCA"] = ca
+		paths["frontProxyCAKey"] = paths["caKey"]
 	}
+	return paths
 }
 
-// keyOf returns the path of a CA's key on a control plane node, or "".
+// localCAKey records the key that the user has named, unless a host has it.
+func (m *maker) localCAKey() {
+	ca := m.first.paths()["ca"]
+	if m.CAKeyFile == "" || m.keyOf(ca) != "" {
+		return
+	}
+
+	i := slices.IndexFunc(m.first.Certs, func(c Certificate) bool { return c.Path == ca })
+	if i < 0 {
+		m.refuse("%s was not found on %s", ca, m.first.Name)
+		return
+	}
+	if _, matches := pki.KeyOf(m.CAKey, [][]byte{m.first.Certs[i].text}); !matches {
+		m.refuse("%s does not contain the key for %s", m.CAKeyFile, ca)
+		return
+	}
+	m.file.Spec.PKI.CAKeyFile = m.CAKeyFile
+}
+
+// keyOf returns the path of a CA's key on a control plane node or an etcd member, or "".
 func (m *maker) keyOf(cert string) string {
 	for _, h := range m.Hosts {
 		at := keysBeside(cert)
@@ -142,7 +200,7 @@ func (m *maker) keyOf(cert string) string {
 			at = append(at, h.flag("kube-controller-manager", "cluster-signing-key-file"))
 		}
 		for _, k := range h.Keys {
-			if h.runs(model.APIServer) && slices.Contains(at, k.Path) {
+			if (h.runs(model.APIServer) || h.runs(model.Etcd)) && slices.Contains(at, k.Path) {
 				return k.Path
 			}
 		}

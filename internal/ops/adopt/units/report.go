@@ -59,8 +59,10 @@ var (
 	}
 	withFile = []string{
 		"plan, status, etcd status, members and snapshot, kubeconfig, doctor refs",
-		"etcd restore and etcd recover; to several members only if control plane nodes can be added",
-		"renewing component certificates before they expire",
+		"etcd restore and etcd recover; to several members only if etcd has neither a loopback address nor --force-new-cluster",
+		"renewing component certificates before they expire, if quorate has the key of their CA",
+	}
+	withOneLayout = []string{
 		"rotate encryption-key, rotate service-account-key, rotate ca --extend",
 		"removing workers and control plane nodes: remove them from spec.hosts, but keep them in spec.adopted.hosts",
 	}
@@ -81,7 +83,15 @@ func (c Cluster) Report(refused error) Report {
 		}
 		return r
 	}
-	r.Supported, r.Works, r.WorksNot = true, slices.Concat(withFile, always), worksNot
+	r.Supported = true
+	if c.layoutsDiffer() {
+		r.Works = slices.Concat(withFile, always)
+		r.WorksNot = append([]string{"adding, removing or moving hosts, restoring onto new ones, upgrades, rotate, roll and drill: " +
+			"the hosts differ in their paths or unit names"}, worksNot...)
+		return r
+	}
+	r.Works = slices.Concat(withFile, withOneLayout, always)
+	r.WorksNot = worksNot
 
 	roles := "workers and control plane nodes"
 	if why := c.preventsGrowth(); why != "" {
@@ -90,6 +100,13 @@ func (c Cluster) Report(refused error) Report {
 	}
 	r.Works = slices.Insert(r.Works, 1, "adding "+roles+": add them to spec.hosts; they are cloned from existing hosts")
 	return r
+}
+
+func (c Cluster) layoutsDiffer() bool {
+	m := &maker{Cluster: c}
+	m.compose()
+	a := m.file.Spec.Adopted
+	return a != nil && len(a.HostPaths)+len(a.HostUnits) > 0
 }
 
 // preventsGrowth returns why no etcd member can be added, or "".

@@ -84,7 +84,8 @@ func WithAPIServers(e remote.Env, r Request, text string) (string, error) {
 			}
 		}
 		for _, server := range p.Servers {
-			if err == nil && e.IsLeaving(server.Address) {
+			servesOthers := !toAPI && e.Goal.Hosts[e.At(server.Address)] != nil // as a worker
+			if err == nil && e.IsLeaving(server.Address) && !servesOthers {
 				b, err = b.Remove(p.Name, server.Address)
 			}
 		}

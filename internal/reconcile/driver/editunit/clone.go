@@ -60,6 +60,9 @@ func cloneComponent(ctx context.Context, e remote.Env, r change.Request, v model
 	if err != nil {
 		return err
 	}
+	for _, own := range units { // a flag may name one of them
+		files = slices.DeleteFunc(files, func(f host.File) bool { return f.Path == own.Path })
+	}
 	if left := pair.Leftovers(slices.Concat(files, units)); len(left) > 0 {
 		e.Say("warning: %s: the address of %s remains in %s; change it if it should be this host's", e.ID(), pair.From.Name,
 			strings.Join(left, ", "))
@@ -70,6 +73,11 @@ func cloneComponent(ctx context.Context, e remote.Env, r change.Request, v model
 	}
 	if err := writeLinked(ctx, e, files); err != nil {
 		return err
+	}
+	if v == model.Kubelet {
+		if err := firstServingCertificate(ctx, e, u.Unit, found); err != nil {
+			return err
+		}
 	}
 	if v == model.Kubelet && from.Host != nil && !e.Goal.Layout.OnDocker() {
 		err = copySandboxImage(ctx, e, from.Host)
@@ -132,7 +140,7 @@ func cloneUnit(ctx context.Context, e remote.Env, r change.Request, v model.Comp
 	if err == nil {
 		to, err = pair.Unit(v, to)
 	}
-	if err == nil && v == model.Etcd { // a saved unit may still have it from an earlier recovery
+	if err == nil && v == model.Etcd && to.Flags().One("force-new-cluster") != "false" { // left over from a recovery
 		to, err = to.Set("force-new-cluster")
 	}
 	if err == nil && v == model.Etcd && !to.Flags().Has("data-dir") { // its default follows from the member's name, which has changed

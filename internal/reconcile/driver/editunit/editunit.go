@@ -2,6 +2,8 @@ package editunit
 
 import (
 	"context"
+	_ "embed"
+	"strings"
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/service"
@@ -65,12 +67,33 @@ func joinMember(ctx context.Context, e remote.Env, r change.Request) error {
 	if err := editFlags(ctx, e, r, model.Etcd); err != nil {
 		return err
 	}
+	if err := moveStaleLog(ctx, e); err != nil {
+		return err
+	}
 	if len(e.Past) > 0 { // a recovery may have begun here, and finished on another host
 		if err := remote.RemoveEtcdGuard(ctx, e); err != nil {
 			return err
 		}
 	}
 	return restart(ctx, e, model.Etcd)
+}
+
+//go:embed stalelog.sh
+var staleLogScript string
+
+// moveStaleLog moves a separate write-ahead log to the backups if its data directory is gone. With it, etcd would not join, but start as
+// the member that was removed.
+func moveStaleLog(ctx context.Context, e remote.Env) error {
+	at := e.Goal.Layout
+	if strings.HasPrefix(at.Etcd.Log, at.Etcd.Member()+"/") {
+		return nil
+	}
+
+	kept, err := remote.Sh(ctx, e, "move etcd's old log aside", staleLogScript, at.Service(model.Etcd), at.Etcd.Member(), at.Etcd.Log, at.Own.Kept)
+	if kept != "" && err == nil {
+		e.Keep("etcd's write-ahead log", kept)
+	}
+	return err
 }
 
 // editMember restarts a running member for a new binary or CA, but not for a new --initial-cluster, which it reads only without data.

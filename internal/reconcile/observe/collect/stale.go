@@ -64,7 +64,10 @@ func (o *Observer) search(ctx context.Context, ob *observe.Observation, id model
 		previous = append(previous, m.From...)
 	}
 	at := ob.Goal.Layout
-	clients := lists.Map(ob.Goal.Hosts[id].Unrendered(goal.APIClients...), at.Unit)
+	clients, err := ob.Facts[id].Inventory.Settings(at, ob.Goal.Hosts[id].Unrendered(goal.APIClients...))
+	if err != nil {
+		return observe.Search{Failed: err.Error()}
+	}
 	lines, err := host.Output(ctx, o.Hosts[id], host.Script{What: "search for previous addresses", Secret: true,
 		Text: at.Script(service.ConfigFiles + staleScript), Args: append([]string{strings.Join(previous, "\n")}, clients...)})
 	if err != nil {

@@ -138,6 +138,8 @@ type Facts struct {
 
 	// Inventory is empty unless the cluster has hand-written units.
 	Inventory inventory.Inventory `json:"-"`
+	// Demoting means that layout.Own.Demotion exists.
+	Demoting bool `json:",omitempty"`
 }
 
 func parse(answer host.Reply, at layout.Layout) (Facts, error) {
@@ -154,6 +156,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	f.ResolvConf, f.Marker, f.MemberName = line("resolv"), line("marker"), memberName(frames["named"])
 	f.Bootstrapped, f.Data, f.PodsUnverified = line("bootstrapped") == "yes", line("data") == "yes", line("pods-unverified") == "yes"
 	f.HasBaseline = line("baseline") == "yes"
+	f.Demoting = line("demotion") == "yes"
 	f.CheckPending = line("check-pending") == "yes"
 	f.Roll, f.Rolling = line("roll"), line("rolling") == "active"
 	f.ReadKubelet([]byte(frames["kubelet"]), time.Now())
@@ -178,7 +181,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	f.haproxy(frames)
 	f.readServer(frames)
 	f.Images, f.ImagesErr = Lines(frames["images"]), line("imageless")
-	for _, name := range []string{"admin.conf", "super-admin.conf", "api-client"} {
+	for _, name := range []string{"admin.conf", "super-admin.conf", "api-client", "root"} {
 		if text := frames["admin "+name]; text != "" {
 			f.Admins = append(f.Admins, []byte(text))
 		}

@@ -52,7 +52,7 @@ func render(at layout.Layout) string {
 	text = strings.Replace(text, "# @OVERRIDES@\n", service.OverridesScript+packageText+kubeletFilesText+kubeletSettingsText, 1)
 	text = strings.Replace(text, "@ROTATION@", component.HAProxyServers(at), 1)
 	text = strings.Replace(text, "@IMAGES@", component.ListImages(at), 1)
-	if at.Origins.Cloned(model.Kubelet) {
+	if at.Origins.Adopted() {
 		text = inventory.Script(at) + text
 	}
 	text = host.OldHost + service.DigestScript + service.DockerSocket + service.Redact + text
@@ -104,6 +104,7 @@ func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limi
 	if err != nil {
 		return Facts{Err: host.Errorf(h.Name(), "read the probe: %w", err), Took: f.Took}
 	}
+	f.useClusterPaths(at, g.Layout)
 	f.AtEtcd = cmp.Or(g.Host(id).EtcdAt, f.AtEtcd)
 	if g.Host(id).Inputs.Proxy == component.AdoptedProxy {
 		f.readProxy(at)
@@ -138,7 +139,7 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	}
 	vars["PATHS"] = lists.Set(paths)
 	vars["PEMS"] = lists.Map(g.Host(id).Certs, func(c pki.Cert) string { return c.Path + ":" + c.KeyPath })
-	vars["KEYS"] = slices.Concat(pki.SharedPaths(g.Layout.PKI), []string{g.Layout.Own.ID}, vars["KEYS"])
+	vars["KEYS"] = slices.Concat(pki.SharedPaths(g.LayoutOn(id).PKI), []string{g.Layout.Own.ID}, vars["KEYS"])
 	mayRunKubeVIP := g.Host(id).Node.ControlPlane && g.Base.Spec.LoadBalancer.Kind == spec.ExternalBalancer
 	if (g.Base.Local() || mayRunKubeVIP) && g.File.Spec.ControlPlaneEndpoint != "" {
 		vars["RESOLVE"] = []string{g.File.EndpointHost()}

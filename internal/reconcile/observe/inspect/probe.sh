@@ -27,6 +27,7 @@ frame "room"; stat -f -c '%a %S' $AT_STORE ${AT_STORE%/*/*} 2>/dev/null
 frame "marker"; show $AT_MARKER
 frame "check-pending"; [ ! -e $AT_CONFIG/check-pending ] || echo yes
 frame "baseline"; [ ! -e $AT_BASELINE ] || echo yes
+frame "demotion"; [ ! -e $AT_DEMOTION ] || echo yes
 frame "pods-unverified"; [ ! -e $AT_CONFIG/pods-unverified ] || echo yes
 frame "roll"; show $AT_ROLL_RECORD
 frame "rolling"; [ ! -d $AT_ROLLS ] || systemctl is-active quorate-roll.service 2>/dev/null
@@ -290,7 +291,7 @@ done
 # Without the CA key, quorate can query the API only with a client certificate that exists.
 if [ -s $AT_SA_KEY ] && ! has_key "$AT_CA_KEY"; then
 	for n in admin.conf super-admin.conf; do set -- "$@" "admin $n,YAML,client-(certificate|key)-data,$AT_CONF/$n"; done
-	set -- "$@" "admin api-client,,,$AT_API_CLIENT_CERT,$AT_API_CLIENT_KEY"
+	set -- "$@" "admin api-client,,,$AT_API_CLIENT_CERT,$AT_API_CLIENT_KEY" "admin root,YAML,client-(certificate|key)-data,/root/.kube/config"
 fi
 # Manifests that kubeadm wrote are compared by content.
 for n in $MADE; do [ ! -f "$AT_MANIFESTS/$n.yaml" ] || set -- "$@" "manifest $n,,,$AT_MANIFESTS/$n.yaml"; done

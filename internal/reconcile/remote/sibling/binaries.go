@@ -55,6 +55,9 @@ func CopyBinaries(ctx context.Context, e remote.Env, components ...model.Compone
 		if err != nil {
 			return nil, err
 		}
+		if err := checkClonable(ctx, e, other, v); err != nil {
+			return nil, err
+		}
 		found, err := BinariesOf(ctx, e, other, v)
 		if err != nil {
 			return nil, err
@@ -87,6 +90,27 @@ func copyTo(ctx context.Context, e remote.Env, all map[string]Binary) error {
 	return e.Depot.Deliver(ctx, e.Peer(e.Host), lacks, transfer.Notes{Say: e.Say, Progress: e.Progress})
 }
 
+// checkClonable refuses a unit whose clone would not work.
+func checkClonable(ctx context.Context, e remote.Env, h host.Host, v model.Component) error {
+	if v != model.Kubelet && v != model.Etcd {
+		return nil
+	}
+	u, err := remote.ReadUnit(ctx, h, e.Goal.Layout.Service(v), v)
+	if err != nil {
+		return err
+	}
+
+	by := u.Flags().One("container-runtime-endpoint")
+	if v == model.Kubelet && by != "" && path.Base(by) != "dockershim.sock" && !e.Goal.Layout.Containerd.Is(by) {
+		return host.Errorf(h.Name(), "its kubelet uses the container runtime at %s, and only containerd can be copied to another host: "+
+			"set the new host up manually, then run adopt again", by)
+	}
+	if why := PreventsJoining(u.Flags()); v == model.Etcd && why != "" {
+		return host.Errorf(h.Name(), "%s has %s; change that manually, then apply again", e.Goal.Layout.Service(v), why)
+	}
+	return nil
+}
+
 // BinariesOf lists a component's binaries on a host that runs it.
 func BinariesOf(ctx context.Context, e remote.Env, h host.Host, v model.Component) ([]Binary, error) {
 	if v == model.Containerd && e.Goal.Layout.OnDocker() { // the new host has its own
@@ -95,14 +119,6 @@ func BinariesOf(ctx context.Context, e remote.Env, h host.Host, v model.Componen
 	u, err := remote.ReadUnit(ctx, h, e.Goal.Layout.Service(v), v)
 	if err != nil {
 		return nil, err
-	}
-	by := u.Flags().One("container-runtime-endpoint")
-	if v == model.Kubelet && by != "" && path.Base(by) != "dockershim.sock" && !e.Goal.Layout.Containerd.Is(by) {
-		return nil, host.Errorf(h.Name(), "its kubelet uses the container runtime at %s, and only containerd can be copied to another host: "+
-			"set the new host up manually, then run adopt again", by)
-	}
-	if why := PreventsJoining(u.Flags()); v == model.Etcd && why != "" {
-		return nil, host.Errorf(h.Name(), "%s has %s; change that manually, then apply again", e.Goal.Layout.Service(v), why)
 	}
 	command := `list "$@"`
 	if v == model.Containerd {
@@ -141,8 +157,8 @@ func PreventsJoining(f edit.Flags) string {
 	switch forced := f.One("force-new-cluster"); {
 	case forced != "" && forced != "false": // usually left over from a recovery
 		return "--force-new-cluster, which makes etcd remove all other members the next time it starts"
-	case f.Has("config-file"):
-		return "--config-file, which makes etcd ignore all flags, including those that a new member needs to join"
+	case f.LacksConfigFile():
+		return "--config-file, which makes etcd ignore all flags, without the literal, absolute path that quorate needs to edit that file"
 	}
 	return ""
 }

@@ -105,7 +105,10 @@ func TestUnfitEtcd(t *testing.T) {
 				"mode /u", "644 0:0 root:root\n", "output", "")
 		}, "sh")
 		e := remote.Env{Goal: &goal.Goal{Layout: layout.Systemd().With(nil, nil, map[string]string{"etcd": "kube-etcd"})}}
-		_, err := BinariesOf(t.Context(), e, h, model.Etcd)
+		if _, err := BinariesOf(t.Context(), e, h, model.Etcd); err != nil {
+			t.Errorf("%s: a recovery would not find its tools: %v", flag, err)
+		}
+		err := checkClonable(t.Context(), e, h, model.Etcd)
 		if (err != nil) != (want != "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", flag, err)
 		}

@@ -22,29 +22,29 @@ func (s BeginMove) rewrite(ctx context.Context, e remote.Env, h *goal.Host) erro
 	m := e.Goal.Moves
 	m.Own = h.Move(s.move)
 	m.All = append(slices.Clone(m.All), m.Own) // the goal may still have it as waiting
-	list := "stopped_manifests; " + clientFiles(e, h) + "component_files " + unitNames(e, h.Unrendered(model.Etcd, model.APIServer))
-	return replaceAddresses(ctx, e, m, list, unitNames(e, h.Unrendered(model.Kubelet)))
-}
-
-// clientFiles returns the commands that list the files of a host's adopted API clients.
-func clientFiles(e remote.Env, h *goal.Host) string {
-	if !h.FollowsMoves() {
-		return ""
-	}
-	return "shared_files; component_files " + unitNames(e, h.Unrendered(goal.APIClients...)) + "; "
+	readers := append(h.Unrendered(goal.APIClients...), h.Unrendered(model.Etcd, model.APIServer)...)
+	return replaceAddresses(ctx, e, m, readers, "stopped_manifests; ", unitNames(e, h.Unrendered(model.Kubelet)))
 }
 
 func unitNames(e remote.Env, components []model.Component) string {
 	return strings.Join(lists.Map(components, e.Goal.Layout.Unit), " ")
 }
 
-// replaceAddresses edits the files that the commands in list print. It then restarts the API clients that read them, and those in more.
-// These are recorded first, since nothing else would show after an interruption that they must restart.
-func replaceAddresses(ctx context.Context, e remote.Env, m clone.Moves, list, more string) error {
+// replaceAddresses edits the files of readers, and those that the commands in list print. It then restarts the API clients that read them,
+// and those in more. These are recorded first, since nothing else would show after an interruption that they must restart.
+func replaceAddresses(ctx context.Context, e remote.Env, m clone.Moves, readers []model.Component, list, more string) error {
+	settings, err := e.Inventory().Settings(e.Goal.Layout, readers)
+	if err != nil {
+		return host.Errorf(e.Host.Name(), "%w; apply again", err)
+	}
+	if e.Goal.Host(e.ID()).FollowsMoves() {
+		list += "shared_files; "
+	}
+
 	run := func(name, unit, script string, args ...string) (string, error) {
 		return remote.ShDetached(ctx, e, name, unit, service.Script(e.Goal.Layout, service.ConfigFiles+moveScript+script), args...)
 	}
-	listed, err := run("list its configuration files", "", "{ "+list+"\n} | existing")
+	listed, err := run("list its configuration files", "", "{ "+list+`printf '%s\n' "$@"; } | existing`, settings...)
 	if err != nil {
 		return remote.WithStderr(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/endpoint"
@@ -43,7 +44,7 @@ func (s FollowMove) Do(ctx context.Context, e remote.Env) error {
 	if err != nil {
 		return err
 	}
-	return replaceAddresses(ctx, e, e.Goal.Moves, clientFiles(e, h), "")
+	return replaceAddresses(ctx, e, e.Goal.Moves, h.Unrendered(goal.APIClients...), "", "")
 }
 
 // RestartNetwork is the first half of FinishMove, for a node whose move cannot be finished until another host is back.

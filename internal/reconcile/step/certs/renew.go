@@ -2,10 +2,8 @@ package certs
 
 import (
 	"context"
-	_ "embed"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/model"
@@ -47,13 +45,13 @@ func (s Issue) renew(ctx context.Context, e remote.Env, h *goal.Host) error {
 	}
 
 	reloaded := lists.Where(files, func(f host.File) bool { return len(readers[f.Path]) == 0 })
-	if len(files) > 0 && e.Inventory().LacksComponents() {
+	if len(files) > 0 && !e.Have.Origins.Kubeadm() && e.Inventory().LacksComponents() {
 		return host.Errorf(e.Host.Name(), "could not find out which components must restart for new certificates; apply again")
 	}
 	if err := remote.Write(ctx, e, reloaded); err != nil {
 		return err
 	}
-	if err := exchange(ctx, e, exchanged, units); err != nil {
+	if err := remote.Exchange(ctx, e, exchanged, units); err != nil {
 		return err
 	}
 	reportOtherReaders(e, files)
@@ -69,6 +67,10 @@ func startupReaders(e remote.Env, h *goal.Host) map[string][]string {
 
 	for _, c := range inventory.Clients {
 		unit := e.Inventory().Components[c]
+		if unit.IsPod() {
+			continue
+		}
+
 		reloadsServing := c != model.Kubelet || component.KubeletRereads(e.Goal.Base.Spec.Kubernetes.Version)
 		for _, cred := range unit.Credentials {
 			if cred.InKubeconfig || !reloadsServing {
@@ -89,30 +91,4 @@ func reportOtherReaders(e remote.Env, files []host.File) {
 			}
 		}
 	}
-}
-
-//go:embed exchange.sh
-var exchangeScript string
-
-// exchange replaces files and restarts their readers in a single script. A process that kept the old ones would be rejected weeks later.
-func exchange(ctx context.Context, e remote.Env, files []host.File, units []string) error {
-	if len(files) == 0 {
-		return nil
-	}
-
-	paths := lists.Map(files, func(f host.File) string { return f.Path })
-	staged := lists.Map(files, func(f host.File) host.File { f.Path += ".quorate"; return f })
-	if _, err := e.Host.WriteFiles(ctx, staged); err != nil {
-		return err
-	}
-
-	args := append([]string{e.Goal.Layout.Own.Kept, strings.Join(units, " ")}, paths...)
-	kept, err := remote.ShDetached(ctx, e, "replace certificates", "renew", exchangeScript, args...)
-	if err != nil {
-		return err
-	}
-	for _, path := range paths {
-		e.Keep(path, kept+path)
-	}
-	return nil
 }

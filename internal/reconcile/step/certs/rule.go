@@ -23,7 +23,7 @@ func CreateRule(have, want model.Cluster) []plan.Step {
 }
 
 func Rule(have *model.Host, at precond.Host, c model.Cluster) (out []plan.Step) {
-	if c.CAsCreated.Is(true) && !model.Same(have.Keys, at.Want.Keys) {
+	if c.CAsCreated.Is(true) && !model.Same(have.Keys, at.Want.Keys) && !have.BecomesWorker {
 		out = append(out, CopyKeys{at, precond.LostKeys(have.Keys)})
 	}
 	if c.LacksCAs(have) {

@@ -45,6 +45,12 @@ var cleanOthersText string
 //go:embed cleanpulls.sh
 var cleanPullsText string
 
+//go:embed cleankeys.sh
+var cleanKeysText string
+
+//go:embed cleanshared.sh
+var cleanSharedText string
+
 //go:embed cleanunits.sh
 var cleanUnitsText string
 
@@ -52,9 +58,10 @@ var cleanUnitsText string
 const cleanUnit = "clean"
 
 func cleanOwn() string     { return "found=\n" + cleanWith("") }
-func cleanAdopted() string { return "found=yes\n" + cleanWith(cleanAdoptedText) }
+func cleanAdopted() string { return "found=yes\n" + cleanWith(cleanKeysText+cleanAdoptedText) }
 func cleanUnits() string {
-	return timer.Script + cleanOthersText + cleanPullsText + strings.Replace(cleanUnitsText, "@FENCE@\n", DropFenceUnit, 1)
+	functions := timer.Script + cleanOthersText + cleanPullsText + cleanKeysText + cleanSharedText
+	return functions + strings.Replace(cleanUnitsText, "@FENCE@\n", DropFenceUnit, 1)
 }
 
 // cleanWith returns clean.sh with an extra part, and with the commands that remove the pod network's state from the kernel.
@@ -89,10 +96,13 @@ func Sweep(ctx context.Context, h host.Host, at layout.Layout, cluster, podCIDR 
 func clean(ctx context.Context, h host.Host, at layout.Layout, cluster, podCIDR string, of model.Origin, inv inventory.Inventory,
 	mode string, mustGo ...string) (Swept, error) {
 	text := "POD_CIDRS='" + strings.Join(lists.Map(spec.Ranges(podCIDR), netip.Prefix.String), " ") + "'\n"
-	if at.Origins.Cloned(model.Kubelet) {
+	if at.Origins.Adopted() {
 		text += secretVariables(inv)
 	}
-	text += cleanScript(at, of)
+	return runCleanup(ctx, h, at, text+cleanScript(at, of), cluster, mode, mustGo)
+}
+
+func runCleanup(ctx context.Context, h host.Host, at layout.Layout, text, cluster, mode string, mustGo []string) (Swept, error) {
 	output, err := host.Output(ctx, h, host.Script{What: mode, Text: text, Args: append([]string{cluster, mode}, mustGo...),
 		Unit: cleanUnit, Data: []string{at.Etcd.Data}})
 	var out Swept
@@ -115,19 +125,28 @@ func clean(ctx context.Context, h host.Host, at layout.Layout, cluster, podCIDR 
 func (s Stop) Do(ctx context.Context, e remote.Env) error { return cleanHost(ctx, e, "stop") }
 
 func (s Clean) Do(ctx context.Context, e remote.Env) error {
-	if s.Keep {
-		return cleanHost(ctx, e, "clean")
-	}
-	mustGo, err := s.seenElsewhere(ctx, e)
+	mustGo, err := s.toDestroy(ctx, e)
 	if err != nil {
 		return err
 	}
 	return cleanHost(ctx, e, "clean", mustGo...)
 }
 
+func (s Clean) toDestroy(ctx context.Context, e remote.Env) ([]string, error) {
+	if s.Keep {
+		return nil, nil
+	}
+	return s.seenElsewhere(ctx, e)
+}
+
 func cleanHost(ctx context.Context, e remote.Env, mode string, mustGo ...string) error {
 	swept, err := clean(ctx, e.Host, e.Goal.Layout, e.Goal.Want.Name, e.Goal.File.Spec.Network.PodCIDR,
 		e.Have.Hosts[e.ID()].Origin, e.Inventory(), mode, mustGo...)
+	swept.report(e, mustGo)
+	return err
+}
+
+func (swept Swept) report(e remote.Env, mustGo []string) {
 	switch {
 	case swept.Kept == "":
 	case len(mustGo) > 0:
@@ -141,7 +160,6 @@ func cleanHost(ctx context.Context, e remote.Env, mode string, mustGo ...string)
 	for _, l := range swept.Left {
 		e.Say("%s: left in place: %s", e.ID(), l)
 	}
-	return err
 }
 
 // cleanScript returns a host's cleanup script.

@@ -307,6 +307,7 @@ rm -rf $AT_PROGRAMS $AT_STORE $AT_POD_LOGS $AT_CONTAINER_LOGS \
 	$AT_CNI_STATE/networks/quorate $AT_CNI_STATE/results/quorate-* $AT_CONFLIST
 if [ -n "$found" ]; then
 	report_leftovers
+	report_remaining_keys
 else
 	if [ -z "$(mounts $AT_API_SERVER_LOGS /)" ]; then back_up $AT_API_SERVER_LOGS; else echo "left $AT_API_SERVER_LOGS: it has a mount"; fi
 	for d in $AT_CNI_STATE/networks $AT_CNI_STATE/results $AT_CNI_STATE/cache $AT_CNI_STATE \

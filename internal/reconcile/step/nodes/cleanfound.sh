@@ -31,16 +31,6 @@ forget_pods() {
 	echo "left pods that the container runtime does not remove: ${crictl:+crictl rmp}${dockershim:+docker rm} -f" $list
 }
 
-# is_kubeadm_key FILE: succeeds if the file is one of the keys or kubeconfigs that kubeadm generates for each host.
-is_kubeadm_key() {
-	case $1 in
-	*/admin.conf | */super-admin.conf | */kubelet.conf | */bootstrap-kubelet.conf | */controller-manager.conf | */scheduler.conf) ;;
-	*/apiserver.key | */apiserver-kubelet-client.key | */apiserver-etcd-client.key | */front-proxy-client.key) ;;
-	*/etcd/server.key | */etcd/peer.key | */etcd/healthcheck-client.key) ;;
-	*) return 1 ;;
-	esac
-}
-
 # adopted_keys: lists the keys to destroy: those that kubeadm generated for this host, and copies of the cluster's. Others are backed up.
 adopted_keys() {
 	private "$AT_KUBERNETES/tmp"

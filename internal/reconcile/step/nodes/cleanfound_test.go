@@ -39,7 +39,8 @@ func TestCleanFound(t *testing.T) {
 to_destroy=" $* " kept= kubelet=kubelet.service
 systemctl() { :; }
 die() { echo "$1" >&2; exit 1; }
-#` + functions + cleanPluginText + cleanAdoptedText + "report_manifests\ndestroy_keys\nback_up $kubeadm_files\nreport_leftovers\n"
+#` + functions + cleanPluginText + cleanKeysText + cleanAdoptedText +
+		"report_manifests\ndestroy_keys\nback_up $kubeadm_files\nreport_leftovers\n"
 	for i, want := range []string{"destroyed 4 files with keys", "left " + dir + "/kubernetes/audit.yaml, which"} {
 		cmd := exec.Command("sh", "-s", fmt.Sprintf("%x", sha256.Sum256([]byte(pem+"ca"))))
 		cmd.Stdin = strings.NewReader(script)

@@ -49,7 +49,7 @@ func (s Clean) readBack(ctx context.Context, e remote.Env) (shared pki.Shared, a
 	err = errors.New("no remaining host has them")
 	for _, id := range e.Have.IDs() {
 		other := e.Have.Hosts[id]
-		if id == s.ID || !precond.HoldsKeys(other) || other.Roles == 0 || e.On(id) == nil {
+		if id == s.ID || !precond.HoldsKeys(other) || other.Roles == 0 || other.BecomesWorker || e.On(id) == nil {
 			continue
 		}
 		read := func(path string) ([]byte, error) {

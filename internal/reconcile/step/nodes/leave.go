@@ -36,7 +36,7 @@ func (s Stop) Need(c model.Cluster) error {
 		return err
 	}
 	h := c.Hosts[s.ID]
-	if s.Undrained(h) {
+	if s.Undrained(h) && !h.BecomesWorker {
 		return errors.New("it has not been drained yet")
 	}
 	if err := precond.LastShared(c, &h); err != nil {
@@ -50,7 +50,8 @@ func (s Stop) Need(c model.Cluster) error {
 		if h.LeftOut != "" {
 			continue // its load balancer is not updated in this run; the risk assessment covers that
 		}
-		if id != s.ID && precond.Stays(h) && h.Up() && h.HasLocalLB() && h.Backends.Or(model.HostSet{}).Has(s.ID) && (first == "" || id < first) {
+		stays := h.BecomesWorker || (id != s.ID && precond.Stays(h))
+		if stays && h.Up() && h.HasLocalLB() && h.Backends.Or(model.HostSet{}).Has(s.ID) && (first == "" || id < first) {
 			first = id
 		}
 	}
@@ -64,7 +65,7 @@ func (s Stop) Need(c model.Cluster) error {
 func (s Stop) onlyServer(c model.Cluster) error {
 	by := model.Route{Kind: model.FixedServer, Backends: model.SetOf(s.ID)}
 	for _, id := range c.IDs() {
-		if h := c.Hosts[id]; id != s.ID && precond.Stays(h) && h.Up() && h.Via.Is(by) && h.Origin.Found() {
+		if h := c.Hosts[id]; id != s.ID && (precond.Stays(h) || h.BecomesWorker) && h.Up() && h.Via.Is(by) && h.Origin.Found() {
 			return plan.OperatorError{Err: model.Problemf("%s reaches the API only through the address of %s. Point it elsewhere "+
 				"first: if the cluster has no endpoint, add one (controlPlaneEndpoint and loadBalancer in the file); if that address "+
 				"is the endpoint, move it to another machine", id, s.ID)}
@@ -120,7 +121,7 @@ func (s Clean) Need(c model.Cluster) error {
 		return errors.New("it is still an etcd member")
 	case h.Runs(model.APIServer):
 		return errors.New("its API server is still running")
-	case h.Node.Registered.Or(true):
+	case h.Node.Registered.Or(true) && !h.BecomesWorker:
 		return errors.New("it is still a node of the cluster")
 	}
 	if err := cmp.Or(s.MarkedFirst(c), precond.LastShared(c, &h)); err != nil {
@@ -130,7 +131,7 @@ func (s Clean) Need(c model.Cluster) error {
 		return errors.New("no reachable control plane node holds the cluster's keys")
 	}
 	for _, id := range c.Critical() {
-		if id != s.ID && precond.HoldsKeys(c.Hosts[id]) && c.Hosts[id].Roles != 0 {
+		if id != s.ID && precond.HoldsKeys(c.Hosts[id]) && c.Hosts[id].Roles != 0 && !c.Hosts[id].BecomesWorker {
 			return nil
 		}
 	}

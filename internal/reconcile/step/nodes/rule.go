@@ -22,6 +22,9 @@ func LeaveRule(have, want model.Cluster) (out []plan.Step) {
 	for _, id := range have.IDs() {
 		h := have.Hosts[id]
 		w, wanted := want.Hosts[id]
+		if h.BecomesWorker {
+			out = append(out, demotion(&h, precond.HostOf(want, id), want.KeepKeys)...)
+		}
 		if wanted && !precond.Demoted(&h, &w) || h.Unlisted {
 			continue
 		}

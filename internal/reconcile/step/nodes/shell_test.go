@@ -5,6 +5,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/util/shelltest"
 )
 
@@ -16,5 +17,6 @@ func TestShellcheck(t *testing.T) {
 		cleanScript(layout.Kubeadm(), model.OwnPods),
 		cleanScript(pods, model.FoundPods),
 		cleanScript(units, model.FoundUnits),
+		demoteScript(pods, inventory.Inventory{}),
 	)
 }

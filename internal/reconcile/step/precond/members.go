@@ -90,9 +90,9 @@ func (o Host) Unmarked(c model.Cluster) bool {
 }
 
 // Demoted reports whether a host still has traces of a role that it has lost. It is then removed completely, and added again in its new
-// role.
+// role. That does not apply to one that BecomesWorker.
 func Demoted(have, want *model.Host) bool {
-	if have.LeftOut != "" { // it may be another host's machine
+	if have.BecomesWorker || have.LeftOut != "" { // the latter may be another host's machine
 		return false
 	}
 	if !want.Roles.Has(model.ControlPlane) && (have.Keys.Is(model.SharedKeys) || have.Runs(model.APIServer) ||

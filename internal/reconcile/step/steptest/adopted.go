@@ -20,6 +20,7 @@ func Adopted(c, want model.Cluster) (model.Cluster, model.Cluster) {
 		c.Edit(id, func(h *model.Host) {
 			if h.Marked = model.Is(false); h.Runs(model.Kubelet) {
 				there[id], h.Origin, h.System = true, model.FoundPods, model.Valid("names")
+				h.BecomesWorker = h.Roles == model.Worker && h.Runs(model.APIServer)
 				found(h)
 				if !h.Roles.Has(model.ControlPlane) {
 					h.KubeletServer = c.Published.ClusterInfo
@@ -36,7 +37,10 @@ func Adopted(c, want model.Cluster) (model.Cluster, model.Cluster) {
 					h.Binaries = model.Is("quorate-lb")
 				}
 				if !h.HasLocalLB() && !h.NameResolvesTo.Is(model.SharedAddress) { // it keeps its route
-					h.Via, h.System = c.Hosts[id].Via, model.Valid("names")
+					h.System = model.Valid("names")
+					if !c.Hosts[id].BecomesWorker {
+						h.Via = c.Hosts[id].Via
+					}
 				} else if !h.Roles.Has(model.ControlPlane) {
 					h.KubeletServer = want.Published.ClusterInfo
 				}

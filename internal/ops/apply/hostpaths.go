@@ -1,0 +1,58 @@
+package apply
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/check/upgrade"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/util/lists"
+)
+
+// checkHostPaths refuses the operations that would take one host's paths or unit names for another's.
+func (c *Change) checkHostPaths(context.Context) {
+	a := c.Seen.Goal.Base.Spec.Adopted
+	if a == nil || len(a.HostPaths)+len(a.HostUnits) == 0 || !c.proceeds() {
+		return
+	}
+
+	operation := c.copiesBetweenHosts()
+	if operation == "" {
+		return
+	}
+
+	hosts := lists.Set(slices.AppendSeq(slices.Collect(maps.Keys(a.HostPaths)), maps.Keys(a.HostUnits)))
+	problem := model.Problemf("this needs the same paths and unit names on all hosts, and those on %s differ", strings.Join(hosts, ", ")).
+		WithFix("see docs/adopt-units.md#unusual-layouts")
+	c.refuse(plan.Refused{Step: plan.About{Kind: "host-paths", Title: operation}, Err: plan.OperatorError{Err: problem}})
+}
+
+// copiesBetweenHosts names the operation if it needs one layout on all hosts, or returns "".
+func (c *Change) copiesBetweenHosts() string {
+	switch c.purpose {
+	case Recovering:
+		return ""
+	case Applying:
+	default:
+		return string(c.purpose)
+	}
+
+	if upgrade.Begins(c.Seen) {
+		return "upgrade the cluster"
+	}
+	for _, id := range c.Seen.Have.IDs() {
+		switch h := c.Seen.Have.At(id); {
+		case h.Unlisted:
+		case h.Roles == 0 || h.BecomesWorker:
+			return "remove a host or change its role"
+		case !c.Seen.Goal.Host(id).Origin.Found():
+			return "add a host"
+		case h.Move.Active():
+			return "change a host's address"
+		}
+	}
+	return ""
+}

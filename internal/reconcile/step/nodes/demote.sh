@@ -1,0 +1,45 @@
+# Removes the control plane from a node that stays as a worker. $leaving_units and $leaving_pods name its components.
+: >$AT_DEMOTION && sync $AT_DEMOTION || die "$AT_DEMOTION cannot be written"
+
+# stop_pod NAME: unlike stop_services, it leaves no link by which the manifest could be put back.
+stop_pod() {
+	k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)
+	[ ! -e "$AT_MANIFESTS/$1.yaml" ] || echo "kept $k"
+	forget_pods "$1" || die "the kubelet does not restart"
+	back_up "$AT_MANIFESTS/$1.yaml"
+	remove_pods "$1" || die "$1 does not stop"
+	rm -f "$AT_STOPPED/$1.yaml"
+}
+
+release_vip
+for f in "$AT_MANIFESTS"/*; do ! grep -qsw cp_enable "$f" || back_up "$f"; done # kube-vip
+
+# etcd runs until its member has been removed.
+for name in $leaving_pods; do [ "$mode $name" = "stop $UNIT_ETCD" ] || stop_pod "$name"; done
+for name in $leaving_units; do [ "$mode $name" = "stop $UNIT_ETCD" ] || disable_units "$name"; done
+[ "$mode" = clean ] || exit 0
+
+spared=$secrets_in_use
+if [ -n "$leaving_pods" ]; then
+	for f in $(with_keys $AT_PKI $AT_CONF/*.conf); do
+		case $f in *kubelet.conf) continue ;; esac
+		is_kubeadm_key "$f" && ! in_use "$f" || continue
+		back_up "${f%.*}.crt"
+		secrets="$secrets $f"
+		[ $# = 0 ] || to_destroy="$to_destroy$(sha256sum <"$f" | cut -c 1-64) "
+	done
+fi
+secrets="$secrets $AT_ENCRYPTION $AT_FRONT_PROXY_CA_KEY $AT_ETCD_CA_KEY $AT_SA_KEY $AT_CA_KEY"
+destroy_shared_keys
+case " $leaving_units $leaving_pods " in *" $UNIT_ETCD "*) remove_etcd_data ;; esac
+back_up_secrets
+
+for name in $leaving_units; do back_up "$(systemctl show -p FragmentPath "$name.service" | cut -d= -f2-)" "$AT_UNITS/$name.service.d"; done
+@FENCE@
+rm -f $AT_FENCE
+systemctl daemon-reload
+for table in quorate_apiserver quorate_etcd; do nft delete table inet $table 2>/dev/null; done
+
+find_keys $AT_KEPT | while IFS= read -r f; do in_use "$f" || echo "left $f, which may contain a key that a worker should not have"; done
+[ ! -d $AT_SNAPSHOTS ] || echo "left $AT_SNAPSHOTS: any snapshots in it have the cluster's Secrets"
+sync

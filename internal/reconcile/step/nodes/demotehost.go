@@ -1,0 +1,117 @@
+package nodes
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"io/fs"
+	"net/url"
+	"slices"
+	"strings"
+
+	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/pki/inventory"
+	"quorate.dev/quorate/internal/pki/kubeconfig"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/step/run"
+	"quorate.dev/quorate/internal/reconcile/step/timer"
+)
+
+//go:embed demote.sh
+var demoteText string
+
+// Do implements step.Action.
+func (s StopControlPlane) Do(ctx context.Context, e remote.Env) error {
+	for _, c := range []model.Component{model.KubeProxy, model.Kubelet} {
+		if err := leaveOwnServer(ctx, e, c); err != nil {
+			return err
+		}
+	}
+	return demoteHost(ctx, e, "stop", nil)
+}
+
+// leaveOwnServer points the kubeconfigs of a unit to the endpoint, if they have the host's own API server.
+func leaveOwnServer(ctx context.Context, e remote.Env, c model.Component) error {
+	paths := e.Inventory().Components[c].Paths(func(f inventory.File) bool { return hasOwnServer(e, f.Kubeconfig) })
+	found, _, err := remote.Gather(ctx, e.Host, paths)
+	if err != nil {
+		return err
+	}
+
+	var files []host.File
+	for _, path := range paths {
+		f := found[path].At(path)
+		if f.Content, err = kubeconfig.SetServer(f.Content, "https://"+e.Goal.Base.Endpoint()); err != nil {
+			return host.Errorf(e.Host.Name(), "%s: %w", path, err)
+		}
+		files = append(files, f)
+	}
+	return remote.Exchange(ctx, e, files, []string{e.Goal.Layout.Service(c)})
+}
+
+func hasOwnServer(e remote.Env, conf []byte) bool {
+	server, _ := kubeconfig.Server(conf) // empty for any other file
+	u, err := url.Parse(server)
+	if err != nil || u.Host == e.Goal.Base.Endpoint() || u.Port() != e.Goal.Layout.APIServer.Port {
+		return false
+	}
+	return inspect.Loopback(u.Hostname()) || e.At(server) == e.ID()
+}
+
+// Do implements step.Action. The Node changes after the keys are gone, because pods may then be scheduled on it.
+func (s RemoveControlPlane) Do(ctx context.Context, e remote.Env) error {
+	api, err := e.API(ctx)
+	if err != nil {
+		return err
+	}
+	mustGo, err := s.clean.toDestroy(ctx, e)
+	if err != nil {
+		return err
+	}
+	if err := demoteHost(ctx, e, "clean", mustGo); err != nil {
+		return err
+	}
+
+	if err := remote.SetAPIEndpoint(ctx, e, api, e.Host.Name(), ""); err != nil {
+		return err
+	}
+	if err := api.MakeWorker(ctx, e.Host.Name()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	_, err = remote.Sh(ctx, e, "finish the change of role", `rm -f "$1"`, e.Goal.Layout.Own.Demotion())
+	return err
+}
+
+func demoteHost(ctx context.Context, e remote.Env, mode string, mustGo []string) error {
+	if e.Inventory().LacksComponents() {
+		return host.Errorf(e.Host.Name(), "%w; apply again", inventory.ErrIncomplete)
+	}
+
+	at := e.Goal.LayoutOn(e.ID())
+	swept, err := runCleanup(ctx, e.Host, at, demoteScript(at, e.Inventory()), e.Goal.Want.Name, mode, mustGo)
+	swept.report(e, mustGo)
+	return err
+}
+
+func demoteScript(at layout.Layout, inv inventory.Inventory) string {
+	for _, c := range []model.Component{model.Kubelet, model.KubeProxy, model.Nginx} {
+		inv.UsedElsewhere = slices.Concat(inv.UsedElsewhere, inv.Components[c].Paths(inventory.File.IsSecret))
+	}
+
+	var units, pods []string
+	for _, c := range append(slices.Clone(servers), model.Etcd) {
+		if at.Origins.Cloned(c) {
+			units = append(units, at.Unit(c))
+		} else if at.Origins[c].Pod() {
+			pods = append(pods, at.Unit(c))
+		}
+	}
+
+	names := "leaving_units='" + strings.Join(units, " ") + "' leaving_pods='" + strings.Join(pods, " ") + "'\n"
+	functions := timer.Script + run.KubeVIPScript + cleanOthersText + cleanKeysText + cleanSharedText
+	return secretVariables(inv) + names + service.Script(at, functions+strings.Replace(demoteText, "@FENCE@\n", DropFenceUnit, 1))
+}
