@@ -176,6 +176,7 @@ type Host struct {
 	KeepsPods        bool        // it is not drained for an upgrade
 	OldestKubelet    int         // the oldest minor version that its kubelet may keep for now; 0 if it must have the desired one
 	BecomesWorker    bool        // an adopted or cloned node that leaves the control plane, and keeps its kubelet and pods
+	DemotionBegun    bool        // it has the marker file that keeps BecomesWorker set until the last step
 	Unlisted         bool        // an unmanaged node or etcd member: no cluster file is known to have listed it
 
 	ProxySettings ProxySettings // observed state only

@@ -68,7 +68,7 @@ func testAdoptDemote(t *testing.T, c *cluster) {
 	}
 
 	c.becomeWorkers(t, "cp1")
-	c.plan(t).want(t, 3).says(t, "only through the address of cp1")
+	c.plan(t).want(t, 3).says(t, "reaches the endpoint without its own API server")
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Hosts[0].Roles = []string{spec.RoleControlPlane} })
 
 	c.becomeWorkers(t, "cp2", "cp3")

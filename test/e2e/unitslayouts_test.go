@@ -161,6 +161,14 @@ func testUnitsDedicatedEtcd(t *testing.T, c *cluster) {
 	c.restoresUnitsInPlace(t)
 	c.on(t, "etcd2", "test -d /srv/etcd/member && test ! -e /data/k8s/etcd/data")
 
+	t.Log("only that member keeps its data")
+	for _, h := range []string{"etcd1", "etcd3"} {
+		c.on(t, h, "systemctl stop kube-etcd; rm -r /data/k8s/etcd/data/member")
+	}
+	c.smoothly(t, "etcd", "recover")
+	c.runs(t, "cp1", "restored", 1, "w1")
+	c.nothingToDo(t)
+
 	b := c.startBucket(t)
 	c.backUpTo(t, b)
 	c.smoothly(t, "apply")

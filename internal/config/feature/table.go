@@ -114,8 +114,8 @@ var Table = []Kind{
 		ScheduledBackup: {What: "etcd is not managed by quorate, so the maintenance timer takes no snapshots of it"},
 	}},
 	{"An adopted host", model.Origins.Adopted, map[Feature]model.Problem{
-		ChangeRole: {What: "it was set up outside quorate, so it can be demoted only to a worker, and only if it has a kubelet and the " +
-			"endpoint is not its own API server on loopback: remove it from the file and apply, then reinstall it (or, in a kubeadm " +
+		ChangeRole: {What: "it was set up outside quorate, so it can be demoted only to a worker, and only if it has a kubelet and " +
+			"reaches the endpoint without its own API server: remove it from the file and apply, then reinstall it (or, in a kubeadm " +
 			"cluster, join it in its new role), and add it to the file again"},
 		SwitchToExternal: {What: "it was set up outside quorate and its kubelet uses a quorate load balancer: switching it to " +
 			"an external load balancer is not supported",

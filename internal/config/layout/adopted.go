@@ -40,6 +40,18 @@ func (l Layout) Path(key string) string {
 	return map[string]string{"pki": l.PKI.Dir, "etcdData": l.Etcd.Data}[key]
 }
 
+// CopyToPaths adds a host's files under the paths that they have in the cluster's layout. Client certificates are left out, because each
+// host has its own.
+func CopyToPaths[File any](files map[string]File, own, cluster Layout) {
+	for key, from := range own.named() {
+		f, exists := files[*from]
+		_, taken := files[cluster.Path(key)]
+		if exists && !taken && !strings.Contains(key, "Client") {
+			files[cluster.Path(key)] = f
+		}
+	}
+}
+
 // named returns the files and directories that the cluster file can set individually, by key.
 func (l *Layout) named() map[string]*string {
 	p := &l.PKI

@@ -52,7 +52,7 @@ func (r *Request) Prepare(ctx context.Context, op apply.Operation, file *spec.Cl
 	if err := r.Supported(file); err != nil {
 		return nil, err
 	}
-	if err := r.openBackup(ctx, op.Engine, goal.LayoutOf(file), op.Hosts); err != nil {
+	if err := r.openBackup(ctx, op.Engine, file, op.Hosts); err != nil {
 		return nil, err
 	}
 	ob, err := r.observe(ctx, op.Engine)

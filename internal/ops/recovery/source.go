@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/backup/snapfile"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/etcdadmin"
@@ -46,7 +47,7 @@ func newSource(given string, hosts map[model.HostID]host.Host) *Source {
 // openBackup opens the snapshot if it is a local file, and passes its keys to the engine. Call it before the first observation, and call
 // Close afterwards. Unreadable keys are an error only if they were named explicitly. Otherwise they matter only if no host has the keys
 // either, in which case refuse reports the reason.
-func (r *Request) openBackup(ctx context.Context, e *engine.Engine, at layout.Layout, hosts map[model.HostID]host.Host) error {
+func (r *Request) openBackup(ctx context.Context, e *engine.Engine, file *spec.Cluster, hosts map[model.HostID]host.Host) error {
 	if r.Snapshot == "" {
 		if r.Keys != "" {
 			return RequestError{errors.New("--keys requires --from-snapshot")}
@@ -56,7 +57,7 @@ func (r *Request) openBackup(ctx context.Context, e *engine.Engine, at layout.La
 	if r.source = newSource(r.Snapshot, hosts); r.source.host == "" {
 		r.source.file, r.source.err = snapfile.Open(ctx, r.Snapshot)
 	}
-	if r.noBackup = r.useKeys(e, at); r.Keys != "" && r.noBackup != nil {
+	if r.noBackup = r.useKeys(e, file); r.Keys != "" && r.noBackup != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, r.noBackup)
 	}
 	return ctx.Err()
@@ -70,7 +71,7 @@ func (r *Request) fetchKeys(ctx context.Context, e *engine.Engine, ob *observe.O
 		return false
 	}
 	r.source.file, r.source.err = snapfile.Fetch(ctx, r.source.on, r.source.path)
-	r.noBackup = r.useKeys(e, ob.Goal.Layout)
+	r.noBackup = r.useKeys(e, ob.Goal.File)
 	return r.noBackup == nil
 }
 
@@ -82,10 +83,15 @@ func (r *Request) Close() {
 }
 
 // useKeys passes the snapshot's keys to the engine.
-func (r *Request) useKeys(e *engine.Engine, at layout.Layout) error {
+func (r *Request) useKeys(e *engine.Engine, file *spec.Cluster) error {
 	bundle, err := r.bundle()
 	if err != nil {
 		return err
+	}
+
+	at := goal.LayoutOf(file)
+	for _, h := range bundle.Hosts { // the timer saves the keys under its own host's paths
+		layout.CopyToPaths(bundle.Keys, goal.HostLayout(at, file.Spec.Adopted, h.Name), at)
 	}
 	if at.PKI.KeyElsewhere {
 		bundle.Keys[at.PKI.CA.Key] = files.File{Text: e.CAKey()}

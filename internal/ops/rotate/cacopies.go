@@ -1,6 +1,7 @@
 package rotate
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/base64"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -45,7 +47,7 @@ func otherCopies(ctx context.Context, hosts map[model.HostID]host.Host, ob *obse
 		replies, errs := make([]host.Reply, len(ids)), make([]error, len(ids))
 		host.Each(ids, func(i int, id model.HostID) {
 			var used []string
-			if used, errs[i] = filesInUse(ctx, hosts[id], ob, id); errs[i] != nil {
+			if used, errs[i] = filesInUse(ob, id); errs[i] != nil {
 				return
 			}
 			replies[i], errs[i] = host.Query(ctx, hosts[id], host.Script{What: "find copies of the " + k.String(), Text: copiesScript,
@@ -123,19 +125,33 @@ func updated(ob *observe.Observation, id model.HostID) []string {
 }
 
 // filesInUse returns the paths that a host's components read. A kubelet reads its bootstrap kubeconfig only when it has no certificate.
-func filesInUse(ctx context.Context, h host.Host, ob *observe.Observation, id model.HostID) (paths []string, err error) {
-	inv := ob.Facts[id].Inventory
-	if !ob.Have.Origins.Adopted() {
-		inv, err = inventory.Read(ctx, h, ob.Goal.LayoutOn(id))
-	}
-	if inv.LacksComponents() {
+func filesInUse(ob *observe.Observation, id model.HostID) (paths []string, _ error) {
+	f := ob.Facts[id]
+	if f.Inventory.LacksComponents() {
 		return nil, inventory.ErrIncomplete
 	}
 
-	for c, s := range inv.Components {
-		if ob.Goal.Host(id).Services[c] != nil {
-			paths = lists.Add(paths, s.Paths(func(f inventory.File) bool { return !f.Bootstrap })...)
+	for c, s := range f.Services {
+		if ob.Goal.Host(id).Services[c] == nil {
+			continue
+		}
+		if ob.Have.Origins.Adopted() {
+			paths = lists.Add(paths, f.Inventory.Components[c].Paths(func(f inventory.File) bool { return !f.Bootstrap })...)
+		} else {
+			paths = lists.Add(paths, pathsIn(cmp.Or(strings.Join(s.Argv, " "), s.Manifest)+" "+s.Config)...)
 		}
 	}
-	return paths, err
+	for _, flag := range f.EtcdFlags {
+		paths = lists.Add(paths, pathsIn(flag.Value)...)
+	}
+	return paths, nil
+}
+
+func pathsIn(settings string) (paths []string) {
+	for _, m := range files.AnyPath.FindAllStringSubmatch(settings, -1) {
+		if !strings.Contains(m[1], "bootstrap") {
+			paths = append(paths, m[1])
+		}
+	}
+	return paths
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -184,7 +185,8 @@ func (g *generator) client(c model.Component) {
 		config["tlsPrivateKeyFile"] = serving.Key
 	}
 	args = append(args, g.flags("config", g.document(config))...)
-	if c != model.Kubelet && g.flip() {
+	if slices.Contains(staticPods, c) && g.flip() {
+		g.at.Origins[c] = model.FoundPods
 		g.pod(c, args)
 	} else {
 		g.unit(g.at.Service(c), args)

@@ -46,7 +46,7 @@ func (g graph) service(unit string) Service {
 			to.isUnit = ref.setting == "unit" || ref.setting == "environment"
 			to.Bootstrap = strings.HasSuffix(ref.setting, "bootstrap-kubeconfig")
 			bootstrap[ref.path] = to.Bootstrap
-			to.isConfig = strings.HasPrefix(ref.setting, "--config")
+			to.isConfig = strings.HasPrefix(ref.setting, "--config") || ref.setting == "etcd_config_file"
 			to.hasSecret = to.hasSecret || strings.HasSuffix(ref.setting, "-auth-file") // tokens or passwords, as plain CSV
 			s.Files = append(s.Files, to.File)
 			if ref.setting != "unit" {

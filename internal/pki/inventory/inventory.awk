@@ -119,7 +119,7 @@ function refer(by, path) {
 	if (path ~ /^\/(proc|sys|dev|(usr\/)?s?bin)\// || path ~ /^\/etc\/(hosts|resolv\.conf|shadow|passwd)$/) return
 
 	ref_count[source]++
-	ref_by[source, ref_count[source]] = by ~ /cert|crt|key|bootstrap.kubeconfig$|auth.file$|^(unit|environment|-*config(.file)?)$/ ? by : "-" # any other word may be a password
+	ref_by[source, ref_count[source]] = by ~ /cert|crt|key|bootstrap.kubeconfig$|auth.file$|^(unit|environment|-*config(.file)?|etcd_config_file)$/ ? by : "-" # any other word may be a password
 	ref_to[source, ref_count[source]] = path
 	if (path in cwd_of) return
 	if (++file_count > max_files) { truncated = 1; return }

@@ -32,7 +32,7 @@ func (g *generator) take(prelude string) Inventory {
 	if slices.ContainsFunc(g.secrets, func(secret string) bool { return strings.Contains(output, secret) }) {
 		g.t.Error("a secret has left the host")
 	}
-	return Parse(reply, g.at.Service)
+	return Parse(reply, NamesIn(g.at))
 }
 
 func TestInventoryMatchesGeneratedLayouts(t *testing.T) {

@@ -36,13 +36,26 @@ func Script(at layout.Layout) string {
 func Read(ctx context.Context, from host.Runner, at layout.Layout) (Inventory, error) {
 	reply, err := host.Query(ctx, from, host.Script{What: "find the files in use", Secret: true,
 		Text: service.Redact + Script(at) + "frame_end\n"})
-	return Parse(reply, at.Service), err
+	return Parse(reply, NamesIn(at)), err
 }
 
 const sourceFrame = "inventory of "
 
-// Parse reads the script's frames, if the reply has any. unitOf returns the name of a component's unit, with ".service".
-func Parse(reply host.Reply, unitOf func(model.Component) string) Inventory {
+// NamesIn returns the second argument of Parse for a host with a known layout.
+func NamesIn(at layout.Layout) func(model.Component) string {
+	return func(c model.Component) string {
+		isStaticPod := at.Origins[c].Pod() && slices.Contains(staticPods, c)
+		if isStaticPod {
+			return podPrefix + c.String() + ".yaml"
+		}
+		return at.Service(c)
+	}
+}
+
+var staticPods = []model.Component{model.Etcd, model.APIServer, model.ControllerManager, model.Scheduler}
+
+// Parse reads the script's frames, if the reply has any. nameOf returns the name of a component's Service, such as "etcd.service".
+func Parse(reply host.Reply, nameOf func(model.Component) string) Inventory {
 	hosts, begun := reply.Part("inventory begin")
 	if !begun {
 		return Inventory{}
@@ -64,10 +77,7 @@ func Parse(reply host.Reply, unitOf func(model.Component) string) Inventory {
 	}
 
 	for c := range model.NumComponents {
-		name := podPrefix + c.String() + ".yaml"
-		if !slices.Contains(units, name) {
-			name = unitOf(c)
-		}
+		name := nameOf(c)
 		inv.Components[c] = sources.service(name)
 		units = lists.Without(units, []string{name})
 	}

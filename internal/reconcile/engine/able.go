@@ -35,7 +35,9 @@ func (e *Engine) cannotSave(ctx context.Context, ob *observe.Observation, p plan
 		return ob.Have.Hosts[id].Up() && ob.Have.Hosts[id].Etcd.Member.Is(model.Voter) && e.observer.Hosts[id] != nil
 	})
 	errs := make([]error, len(voters))
-	host.Each(voters, func(i int, id model.HostID) { errs[i] = membership.CanSave(ctx, e.observer.Hosts[id], ob.Goal.Layout) })
+	host.Each(voters, func(i int, id model.HostID) {
+		errs[i] = membership.CanSave(ctx, e.observer.Hosts[id], ob.Goal.LayoutOn(id))
+	})
 	var out []plan.Refused
 	for i, id := range voters {
 		if errs[i] != nil {

@@ -81,5 +81,5 @@ func (e *Engine) surveyHost(ctx context.Context, ob *observe.Observation, id mod
 	if err := membership.EtcdTools(ctx, e.env(ob, id), h.Origin); err != nil {
 		return etcd.DiskData{}, err
 	}
-	return etcd.SurveyDisk(ctx, e.observer.Hosts[id], ob.Goal.Layout)
+	return etcd.SurveyDisk(ctx, e.observer.Hosts[id], ob.Goal.LayoutOn(id))
 }

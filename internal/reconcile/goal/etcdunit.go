@@ -89,7 +89,7 @@ func (g *Goal) EtcdEndpoints(urls []string, leaves func(url string) bool) []stri
 // Initial returns the members that --initial-cluster should list on a host, given those that it lists now. A member that lost its data
 // and still listed only itself would start an empty cluster.
 func (g *Goal) Initial(id model.HostID, names model.HostSet, have model.Cluster) model.HostSet {
-	stay := model.SetOf(slices.DeleteFunc(g.staying(names, have).List(), g.HasNoMember)...)
+	stay := g.staying(names, have)
 	h := g.Hosts[id]
 	if h == nil {
 		return stay
@@ -99,6 +99,3 @@ func (g *Goal) Initial(id model.HostID, names model.HostSet, have model.Cluster)
 		return !h.Joins || have.Hosts[other].Etcd.Member.Is(model.Voter)
 	})...)
 }
-
-// HasNoMember reports whether a host is in the file, and is not to run etcd.
-func (g *Goal) HasNoMember(id model.HostID) bool { return g.Hosts[id] != nil && !g.Hosts[id].Node.Etcd }

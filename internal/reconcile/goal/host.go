@@ -14,7 +14,7 @@ import (
 // host computes the desired state of one host.
 func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*Host, error) {
 	in := base
-	in.Layout = hostLayout(in.Layout, g.File.Spec.Adopted, n.Name)
+	in.Layout = HostLayout(in.Layout, g.File.Spec.Adopted, n.Name)
 	in.Self, in.CgroupV1, in.ResolvConf, in.StreamModule = n, seen.CgroupV1, seen.ResolvConf, seen.StreamModule
 	in.Interface, in.Taken, in.Near, in.SELinux, in.OldHost = seen.Interface, seen.Taken, seen.Near, seen.SELinux, seen.OldHost
 	if seen.ReadOnlyUsr {

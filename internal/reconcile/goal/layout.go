@@ -54,7 +54,8 @@ func adoptedKubeadmLayout(file *spec.Cluster) layout.Layout {
 	return at
 }
 
-func hostLayout(at layout.Layout, a *spec.Adopted, host string) layout.Layout {
+// HostLayout applies a host's entries in spec.adopted.hostPaths and hostUnits to the cluster's layout.
+func HostLayout(at layout.Layout, a *spec.Adopted, host string) layout.Layout {
 	if a == nil || len(a.HostPaths[host])+len(a.HostUnits[host]) == 0 {
 		return at
 	}
@@ -69,6 +70,6 @@ func (g *Goal) On(id model.HostID) *Goal {
 
 	own := *g
 	own.clusterLayout = cmp.Or(g.clusterLayout, &g.Layout)
-	own.Layout = hostLayout(*own.clusterLayout, g.Base.Spec.Adopted, string(id))
+	own.Layout = HostLayout(*own.clusterLayout, g.Base.Spec.Adopted, string(id))
 	return &own
 }

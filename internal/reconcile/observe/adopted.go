@@ -6,6 +6,8 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"slices"
+	"strings"
 )
 
 // originOf returns who set up a host. For a removed host, that follows from whether this file or an earlier one lists it as adopted. A
@@ -70,18 +72,31 @@ func acceptCertificate(h *model.Host) {
 func becomesWorker(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts) bool {
 	adopted := h.Origin.Found() || g.Layout.Origins.Cloned(model.Kubelet)
 	isWorker := h.Up() && h.Roles == model.Worker && h.LeftOut == "" && f.Services[model.Kubelet].Installed
-	if !adopted || !isWorker || endpointIsOwnServer(g) {
+	if !adopted || !isWorker {
 		return false
 	}
 
 	adoptedAsWorker := g.File.IsFound(string(id)) && !g.File.Runs(string(id), model.APIServer) // it may have a unit that it never used
 	hasServer := h.Runs(model.APIServer) || (f.Services[model.APIServer].Installed && !adoptedAsWorker)
-	return f.Demoting || hasServer || h.Etcd.Member.Not(model.NoMember)
+	hasRole := hasServer || h.Etcd.Member.Not(model.NoMember)
+	return f.Demoting || (hasRole && !needsOwnServer(g, id, f))
 }
 
-// endpointIsOwnServer reports whether, on a control plane node, the endpoint may lead only to that node's API server.
-func endpointIsOwnServer(g *goal.Goal) bool {
+// needsOwnServer reports whether a node may have no route to the endpoint without its own API server.
+func needsOwnServer(g *goal.Goal, id model.HostID, f inspect.Facts) bool {
 	name, port, _ := net.SplitHostPort(g.Base.Endpoint())
-	external := g.File.Spec.LoadBalancer.Kind == spec.ExternalBalancer
-	return g.Base.Local() || (external && inspect.Loopback(name) && port == g.Layout.APIServer.Port)
+
+	switch g.File.Spec.LoadBalancer.Kind {
+	case spec.LocalBalancer:
+		return true
+	case spec.NginxBalancer:
+		return g.Host(id).Services[model.Nginx] == nil
+	case spec.ExternalBalancer:
+		isOwn := func(address string) bool { return inspect.Loopback(address) || address == g.Host(id).Node.Address }
+		if inspect.Loopback(name) && port != g.Layout.APIServer.Port { // only a kubelet that uses the proxy shows that there is one
+			return !strings.HasSuffix(strings.TrimSuffix(f.Server, "/"), ":"+port)
+		}
+		return port == g.Layout.APIServer.Port && (isOwn(name) || slices.ContainsFunc(f.EndpointAt, isOwn))
+	}
+	return false
 }

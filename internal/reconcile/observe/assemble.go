@@ -57,6 +57,7 @@ func assemble(g *goal.Goal, o *Observation, now time.Time) model.Cluster {
 		h.Etcd.Member = o.Etcd.member(id, f)
 		h.Node = o.API.reported(id, o.API.node(g, id, c.CAsCreated), h.Components[model.Kubelet].Version)
 		h.BecomesWorker = becomesWorker(&h, g, id, f)
+		h.DemotionBegun = f.Demoting
 		h.Departed = o.API.noted(id, c.CAsCreated)
 		if h.Unlisted = o.unlisted(g, id); h.Unlisted && f.Err != nil {
 			h = byEtcd(h, o.Etcd.Status[id])

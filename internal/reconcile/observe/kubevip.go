@@ -23,8 +23,10 @@ func (o *Observation) EndpointAddresses(file *spec.Cluster) (out []string) {
 	if net.ParseIP(name) != nil {
 		return []string{name}
 	}
-	for _, f := range o.Facts {
-		out = append(out, f.EndpointAt...)
+	for id, f := range o.Facts {
+		if o.Goal.Base.Local() || o.Goal.Host(id).Node.ControlPlane || f.Up(model.APIServer) {
+			out = append(out, f.EndpointAt...)
+		}
 		if strings.HasPrefix(f.Server, "https://"+name+":") {
 			out = append(out, f.Resolved...)
 		}

@@ -1,6 +1,7 @@
 package units
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"path"
@@ -9,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // paths returns the paths that a host's components use, keyed as in the cluster file.
@@ -161,7 +163,11 @@ func (m *maker) recordPorts() {
 func (m *maker) pathsWithKeys(h Host) map[string]string {
 	paths := h.paths()
 	if ca := paths["etcdCA"]; ca != "" {
-		paths["etcdCAKey"] = cmp.Or(m.keyOf(ca), beside(ca))
+		cluster := cmp.Or(paths["ca"], m.first.paths()["ca"])
+		if text := h.certText(ca); text != nil && bytes.Equal(text, m.first.certText(m.first.paths()["ca"])) {
+			ca = cluster // a copy of it
+		}
+		paths["etcdCAKey"] = cmp.Or(m.keyOf(paths["etcdCA"]), m.keyOf(ca), beside(ca))
 	}
 
 	// Nothing is issued from the aggregation layer's CA, whose key is rarely kept, so the cluster CA stands in for it.
@@ -173,6 +179,11 @@ func (m *maker) pathsWithKeys(h Host) map[string]string {
 	return paths
 }
 
+func (h Host) certText(path string) []byte {
+	cert, _ := lists.Find(h.Certs, func(c Certificate) bool { return c.Path == path })
+	return cert.text
+}
+
 // localCAKey records the key that the user has named, unless a host has it.
 func (m *maker) localCAKey() {
 	ca := m.first.paths()["ca"]
@@ -180,12 +191,12 @@ func (m *maker) localCAKey() {
 		return
 	}
 
-	i := slices.IndexFunc(m.first.Certs, func(c Certificate) bool { return c.Path == ca })
-	if i < 0 {
+	text := m.first.certText(ca)
+	if text == nil {
 		m.refuse("%s was not found on %s", ca, m.first.Name)
 		return
 	}
-	if _, matches := pki.KeyOf(m.CAKey, [][]byte{m.first.Certs[i].text}); !matches {
+	if _, matches := pki.KeyOf(m.CAKey, [][]byte{text}); !matches {
 		m.refuse("%s does not contain the key for %s", m.CAKeyFile, ca)
 		return
 	}

@@ -60,10 +60,10 @@ var (
 	withFile = []string{
 		"plan, status, etcd status, members and snapshot, kubeconfig, doctor refs",
 		"etcd restore and etcd recover; to several members only if etcd has neither a loopback address nor --force-new-cluster",
-		"renewing component certificates before they expire, if quorate has the key of their CA",
+		"renewing component certificates before they expire, if quorate has the keys of both the Kubernetes CA and etcd's",
 	}
 	withOneLayout = []string{
-		"rotate encryption-key, rotate service-account-key, rotate ca --extend",
+		"rotate encryption-key, rotate service-account-key; with the CA's key, rotate ca --extend",
 		"removing workers and control plane nodes: remove them from spec.hosts, but keep them in spec.adopted.hosts",
 	}
 	worksNot = []string{
@@ -98,7 +98,7 @@ func (c Cluster) Report(refused error) Report {
 		roles = "workers"
 		r.WorksNot = append([]string{"adding control plane nodes: " + why}, r.WorksNot...)
 	}
-	r.Works = slices.Insert(r.Works, 1, "adding "+roles+": add them to spec.hosts; they are cloned from existing hosts")
+	r.Works = slices.Insert(r.Works, 1, "adding "+roles+": add them to spec.hosts; they are cloned from existing hosts, with the CA's key")
 	return r
 }
 

@@ -72,7 +72,7 @@ func withInitialCluster(ctx context.Context, e remote.Env, r change.Request, u e
 	var left []string
 	var has []model.HostID
 	for _, member := range lists.Map(u.Flags().List(flag), e.Goal.Readdressed) {
-		if _, url, _ := strings.Cut(member, "="); !joins && !e.IsLeaving(url) && !e.Goal.HasNoMember(e.At(url)) {
+		if _, url, _ := strings.Cut(member, "="); !joins && !e.IsLeaving(url) {
 			left, has = append(left, member), append(has, e.At(url))
 		}
 	}

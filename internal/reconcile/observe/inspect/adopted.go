@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
-	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/service"
@@ -52,19 +51,6 @@ func (f *Facts) readProxy(at layout.Layout) {
 			if strings.HasSuffix(server.Address, ":"+at.APIServer.Port) {
 				f.Backends = append(f.Backends, server.Address)
 			}
-		}
-	}
-}
-
-// useClusterPaths makes the keys of a host with its own paths available under the cluster's, by which hosts are compared.
-func (f *Facts) useClusterPaths(own, cluster layout.Layout) {
-	if own.PKI == cluster.PKI {
-		return
-	}
-
-	for _, key := range spec.AdoptedKeys("Paths") {
-		if text := f.Files[own.Path(key)]; text != nil && f.Files[cluster.Path(key)] == nil && !strings.Contains(key, "Client") {
-			f.Files[cluster.Path(key)] = text
 		}
 	}
 }

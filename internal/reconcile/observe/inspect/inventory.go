@@ -8,7 +8,7 @@ import (
 
 // readInventory also adds the certificates that the goal did not ask for, because it learns of them only from this probe.
 func (f *Facts) readInventory(answer host.Reply, at layout.Layout) {
-	f.Inventory = inventory.Parse(answer, at.Service)
+	f.Inventory = inventory.Parse(answer, inventory.NamesIn(at))
 	if at.Origins.Kubeadm() { // its goal has the certificates that kubeadm issues
 		return
 	}

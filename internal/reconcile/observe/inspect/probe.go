@@ -104,7 +104,9 @@ func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limi
 	if err != nil {
 		return Facts{Err: host.Errorf(h.Name(), "read the probe: %w", err), Took: f.Took}
 	}
-	f.useClusterPaths(at, g.Layout)
+	if at.PKI != g.Layout.PKI { // hosts are compared by the cluster's paths
+		layout.CopyToPaths(f.Files, at, g.Layout)
+	}
 	f.AtEtcd = cmp.Or(g.Host(id).EtcdAt, f.AtEtcd)
 	if g.Host(id).Inputs.Proxy == component.AdoptedProxy {
 		f.readProxy(at)
@@ -140,8 +142,9 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	vars["PATHS"] = lists.Set(paths)
 	vars["PEMS"] = lists.Map(g.Host(id).Certs, func(c pki.Cert) string { return c.Path + ":" + c.KeyPath })
 	vars["KEYS"] = slices.Concat(pki.SharedPaths(g.LayoutOn(id).PKI), []string{g.Layout.Own.ID}, vars["KEYS"])
-	mayRunKubeVIP := g.Host(id).Node.ControlPlane && g.Base.Spec.LoadBalancer.Kind == spec.ExternalBalancer
-	if (g.Base.Local() || mayRunKubeVIP) && g.File.Spec.ControlPlaneEndpoint != "" {
+	mayServe := g.Host(id).Node.ControlPlane || g.File.IsFound(string(id)) // an adopted worker may be about to be demoted
+	external := mayServe && g.Base.Spec.LoadBalancer.Kind == spec.ExternalBalancer
+	if (g.Base.Local() || external) && g.File.Spec.ControlPlaneEndpoint != "" {
 		vars["RESOLVE"] = []string{g.File.EndpointHost()}
 	}
 	if g.NeedsPackagedRuntime() { // whether this host is a new one may not be known yet
@@ -149,6 +152,8 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	}
 	if !g.Layout.Origins.Cloned(model.Kubelet) {
 		vars["KUBELET_FILES"] = []string{"yes"}
+	} else if !g.Layout.PKI.KeyElsewhere {
+		vars["ROOT_KUBECONFIG"] = []string{layout.RootKubeconfig}
 	}
 	if g.Host(id).Services[model.Kubelet].IsAdopted() && kubeletconfig.InFile(g.File) {
 		vars["KUBELET_SETTINGS"] = []string{"yes"}

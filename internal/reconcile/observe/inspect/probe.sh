@@ -291,7 +291,8 @@ done
 # Without the CA key, quorate can query the API only with a client certificate that exists.
 if [ -s $AT_SA_KEY ] && ! has_key "$AT_CA_KEY"; then
 	for n in admin.conf super-admin.conf; do set -- "$@" "admin $n,YAML,client-(certificate|key)-data,$AT_CONF/$n"; done
-	set -- "$@" "admin api-client,,,$AT_API_CLIENT_CERT,$AT_API_CLIENT_KEY" "admin root,YAML,client-(certificate|key)-data,/root/.kube/config"
+	set -- "$@" "admin api-client,,,$AT_API_CLIENT_CERT,$AT_API_CLIENT_KEY"
+	[ -z "${ROOT_KUBECONFIG:-}" ] || set -- "$@" "admin root,YAML,client-(certificate|key)-data,$ROOT_KUBECONFIG"
 fi
 # Manifests that kubeadm wrote are compared by content.
 for n in $MADE; do [ ! -f "$AT_MANIFESTS/$n.yaml" ] || set -- "$@" "manifest $n,,,$AT_MANIFESTS/$n.yaml"; done

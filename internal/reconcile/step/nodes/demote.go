@@ -24,7 +24,7 @@ func demotion(h *model.Host, at precond.Host, keepKeys bool) (steps []plan.Step)
 	if needsStop(h) {
 		steps = append(steps, StopControlPlane{at})
 	}
-	if !h.Etcd.Member.Is(model.NoMember) {
+	if h.DemotionBegun && !h.Etcd.Member.Is(model.NoMember) {
 		steps = append(steps, membership.RemoveMember{Host: leaving, Reason: whyDemoted})
 	}
 	return append(steps, RemoveControlPlane{Clean{Host: leaving, Keep: keepKeys}})
@@ -33,7 +33,7 @@ func demotion(h *model.Host, at precond.Host, keepKeys bool) (steps []plan.Step)
 // needsStop reports whether StopControlPlane has anything to do. A static pod may start at any moment.
 func needsStop(h *model.Host) bool {
 	mayRun := func(c model.Component) bool { return h.Runs(c) || h.Components[c].Pod }
-	return usesOwnServer(h) || slices.ContainsFunc(servers, mayRun)
+	return !h.DemotionBegun || usesOwnServer(h) || slices.ContainsFunc(servers, mayRun)
 }
 
 func usesOwnServer(h *model.Host) bool { return h.Via.Is(model.Route{Kind: model.OwnServer}) }
@@ -53,6 +53,9 @@ func (s StopControlPlane) Need(c model.Cluster) error {
 	if err := Stop(s).Need(c); err != nil {
 		return err
 	}
+	if !slices.ContainsFunc(c.Serving(), func(id model.HostID) bool { return c.At(id).Roles.Has(model.ControlPlane) }) {
+		return errors.New("no API server responds on a node that stays in the control plane")
+	}
 	if precond.RepointsKubelet(c, h, s.Want) {
 		return errors.New("its kubelet does not use the endpoint yet")
 	}
@@ -62,9 +65,14 @@ func (s StopControlPlane) Need(c model.Cluster) error {
 // Effect implements plan.Step.
 func (s StopControlPlane) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
+		if !h.BecomesWorker {
+			return
+		}
+
 		for _, v := range servers {
 			run.End(h, v)
 		}
+		h.DemotionBegun = true
 		h.Ready = model.Is(false)
 		h.ServesName = model.Is(false)
 		h.EtcdVia = model.Is(model.Route{})
@@ -111,6 +119,7 @@ func (s RemoveControlPlane) Effect(c *model.Cluster) {
 		}
 
 		h.BecomesWorker = false
+		h.DemotionBegun = false
 		h.Keys = model.Is(model.PublicKeys)
 		h.Etcd.Data = model.Is(false)
 		for _, v := range append([]model.Component{model.Etcd}, servers...) {

@@ -1,5 +1,7 @@
 # Removes the control plane from a node that stays as a worker. $leaving_units and $leaving_pods name its components.
-: >$AT_DEMOTION && sync $AT_DEMOTION || die "$AT_DEMOTION cannot be written"
+# The marker file lists the secrets, because no inventory finds those of a static pod once its manifest is gone.
+echo "$secrets" >>$AT_DEMOTION && sync $AT_DEMOTION || die "$AT_DEMOTION cannot be written"
+secrets=$(tr '\n' ' ' <$AT_DEMOTION)
 
 # stop_pod NAME: unlike stop_services, it leaves no link by which the manifest could be put back.
 stop_pod() {
@@ -31,6 +33,7 @@ if [ -n "$leaving_pods" ]; then
 fi
 secrets="$secrets $AT_ENCRYPTION $AT_FRONT_PROXY_CA_KEY $AT_ETCD_CA_KEY $AT_SA_KEY $AT_CA_KEY"
 destroy_shared_keys
+for f in $AT_CA_KEY $AT_ETCD_CA_KEY $AT_SA_KEY; do ! in_use "$f" || echo "left the cluster's key $f, because another service uses it"; done | sort -u
 case " $leaving_units $leaving_pods " in *" $UNIT_ETCD "*) remove_etcd_data ;; esac
 back_up_secrets
 

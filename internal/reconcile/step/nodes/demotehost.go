@@ -26,6 +26,9 @@ var demoteText string
 
 // Do implements step.Action.
 func (s StopControlPlane) Do(ctx context.Context, e remote.Env) error {
+	if err := checkDemotion(ctx, e); err != nil {
+		return err
+	}
 	for _, c := range []model.Component{model.KubeProxy, model.Kubelet} {
 		if err := leaveOwnServer(ctx, e, c); err != nil {
 			return err
@@ -34,9 +37,32 @@ func (s StopControlPlane) Do(ctx context.Context, e remote.Env) error {
 	return demoteHost(ctx, e, "stop", nil)
 }
 
+// checkDemotion fails before anything is stopped, if the search for keys is incomplete or kube-proxy would lose the API.
+func checkDemotion(ctx context.Context, e remote.Env) error {
+	if e.Inventory().Incomplete {
+		return host.Errorf(e.Host.Name(), "%w; apply again", inventory.ErrIncomplete)
+	}
+	if !e.Have.Origins.Cloned(model.KubeProxy) || e.Goal.Host(e.ID()).Services[model.KubeProxy] == nil {
+		return nil
+	}
+
+	u, err := remote.ReadUnit(ctx, e.Host, e.Goal.Layout.Service(model.KubeProxy), model.KubeProxy)
+	if err != nil {
+		return err
+	}
+	if server := u.Flags().One("master"); isOwnServer(e, server) {
+		return host.Errorf(e.Host.Name(), "kube-proxy has --master=%s; point it to https://%s, restart it, and apply again", server,
+			e.Goal.Base.Endpoint())
+	}
+	return nil
+}
+
 // leaveOwnServer points the kubeconfigs of a unit to the endpoint, if they have the host's own API server.
 func leaveOwnServer(ctx context.Context, e remote.Env, c model.Component) error {
-	paths := e.Inventory().Components[c].Paths(func(f inventory.File) bool { return hasOwnServer(e, f.Kubeconfig) })
+	paths := e.Inventory().Components[c].Paths(func(f inventory.File) bool {
+		server, _ := kubeconfig.Server(f.Kubeconfig) // empty for any other file
+		return isOwnServer(e, server)
+	})
 	found, _, err := remote.Gather(ctx, e.Host, paths)
 	if err != nil {
 		return err
@@ -45,6 +71,10 @@ func leaveOwnServer(ctx context.Context, e remote.Env, c model.Component) error 
 	var files []host.File
 	for _, path := range paths {
 		f := found[path].At(path)
+		if server, _ := kubeconfig.Server(f.Content); strings.HasPrefix(server, "http:") {
+			return host.Errorf(e.Host.Name(), "%s has the insecure port %s; give it credentials for https://%s, restart %s, and apply again",
+				path, server, e.Goal.Base.Endpoint(), c)
+		}
 		if f.Content, err = kubeconfig.SetServer(f.Content, "https://"+e.Goal.Base.Endpoint()); err != nil {
 			return host.Errorf(e.Host.Name(), "%s: %w", path, err)
 		}
@@ -53,13 +83,14 @@ func leaveOwnServer(ctx context.Context, e remote.Env, c model.Component) error 
 	return remote.Exchange(ctx, e, files, []string{e.Goal.Layout.Service(c)})
 }
 
-func hasOwnServer(e remote.Env, conf []byte) bool {
-	server, _ := kubeconfig.Server(conf) // empty for any other file
+func isOwnServer(e remote.Env, server string) bool {
 	u, err := url.Parse(server)
-	if err != nil || u.Host == e.Goal.Base.Endpoint() || u.Port() != e.Goal.Layout.APIServer.Port {
+	if err != nil || u.Host == e.Goal.Base.Endpoint() {
 		return false
 	}
-	return inspect.Loopback(u.Hostname()) || e.At(server) == e.ID()
+
+	isServerPort := u.Port() == e.Goal.Layout.APIServer.Port || u.Scheme == "http" // old API servers have an insecure port
+	return isServerPort && (inspect.Loopback(u.Hostname()) || e.At(server) == e.ID())
 }
 
 // Do implements step.Action. The Node changes after the keys are gone, because pods may then be scheduled on it.
@@ -87,7 +118,7 @@ func (s RemoveControlPlane) Do(ctx context.Context, e remote.Env) error {
 }
 
 func demoteHost(ctx context.Context, e remote.Env, mode string, mustGo []string) error {
-	if e.Inventory().LacksComponents() {
+	if e.Inventory().Incomplete {
 		return host.Errorf(e.Host.Name(), "%w; apply again", inventory.ErrIncomplete)
 	}
 
