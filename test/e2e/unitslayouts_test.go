@@ -137,9 +137,10 @@ printf '%s\n' 'listen api' ' bind 127.0.0.1:8443' ' timeout connect 2s' ' timeou
 systemctl enable -q --now haproxy`
 
 // testUnitsDedicatedEtcd has members on hosts of their own, one of which differs from the others. Every node has its own HAProxy, and
-// the CA's key is lost.
+// the CA's key is lost at first.
 func testUnitsDedicatedEtcd(t *testing.T, c *cluster) {
 	t.Setenv("CA_KEY", "no")
+	t.Setenv("DIR", c.dir+"/by-hand")
 	c.foreign(t, "binary.sh", "cp1", "w1", "etcd1", "etcd2", "etcd3")
 	c.on(t, "etcd2", otherMember)
 	for _, h := range []string{"cp1", "w1"} {
@@ -152,12 +153,18 @@ func testUnitsDedicatedEtcd(t *testing.T, c *cluster) {
 	if r := run(t, c.dir, "doctor").says(t, "[pod-network]"); strings.Count(r.out, "error:") != 1 {
 		t.Errorf("the only fault is that there is no kube-proxy:\n%s", r.out)
 	}
-	run(t, c.dir, "etcd", "snapshot", "save").want(t, 0)
+	run(t, c.dir, "etcd", "snapshot", "save", "--to", "first.db", "--with-keys").want(t, 0).says(t, "not saved", "ca-key.pem")
 
+	b := c.startBucket(t)
+	c.backUpTo(t, b)
 	c.on(t, "etcd2", "systemctl stop store")
 	c.smoothly(t, "apply")
 	c.on(t, "etcd2", "systemctl is-active store")
+	b.hasBackup(t)
 
+	run(t, c.dir, "etcd", "restore", "first.db", "--yes").want(t, 3).says(t, "the key of etcd's CA")
+	c.pipe(t, "cp1", string(testenv.ReadFile(t, c.dir+"/by-hand/pki/ca-key.pem")), "umask 077; cat >/etc/kubernetes/cert/ca-key.pem")
+	c.smoothly(t, "apply")
 	c.restoresUnitsInPlace(t)
 	c.on(t, "etcd2", "test -d /srv/etcd/member && test ! -e /data/k8s/etcd/data")
 
@@ -168,11 +175,6 @@ func testUnitsDedicatedEtcd(t *testing.T, c *cluster) {
 	c.smoothly(t, "etcd", "recover")
 	c.runs(t, "cp1", "restored", 1, "w1")
 	c.nothingToDo(t)
-
-	b := c.startBucket(t)
-	c.backUpTo(t, b)
-	c.smoothly(t, "apply")
-	b.hasBackup(t)
 
 	c.joins(t, "w2", spec.RoleWorker)
 	c.plan(t).want(t, 3)

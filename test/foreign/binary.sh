@@ -74,7 +74,7 @@ certificate() { # FILE CN O [SAN...]
 	printf '%s\n' 'keyUsage=critical,digitalSignature,keyEncipherment' 'extendedKeyUsage=serverAuth,clientAuth' 'basicConstraints=critical,CA:FALSE' \
 		'subjectKeyIdentifier=hash' 'authorityKeyIdentifier=keyid' ${san:+"subjectAltName=${san#,}"} >"pki/$file.ext"
 	[ "${SAME_SUBJECT:-no}" = no ] || sed -i 's/=keyid/=none/' "pki/$file.ext"
-	openssl x509 -req -in "pki/$file.csr" -CA pki/ca.pem -CAkey pki/ca-key.pem -CAcreateserial -days 3650 -sha256 -extfile "pki/$file.ext" \
+	openssl x509 -req -in "pki/$file.csr" -CA pki/ca.pem -CAkey pki/ca-key.pem -set_serial "0x$(openssl rand -hex 16)" -days 3650 -sha256 -extfile "pki/$file.ext" \
 		-out "pki/$file.pem" 2>/dev/null
 }
 certificates() {

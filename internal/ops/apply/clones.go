@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -47,6 +48,18 @@ func (c *Change) checkMemberUnits(context.Context) {
 				WithFix("change that manually, then run the same command again"))
 		}
 	}
+}
+
+// checkRecoveryKey refuses a recovery whose records could not be signed.
+func (c *Change) checkRecoveryKey(context.Context) {
+	ob := c.Seen
+	if ob.Goal.Recovery == nil || ob.Shared == nil || ob.Shared.EtcdCA.Missing == "" {
+		return
+	}
+
+	problem := model.Problemf("quorate signs its record of a recovery with the key of etcd's CA, and %s is missing", ob.Shared.EtcdCA.Missing).
+		WithFix("copy it to a control plane node; if it is lost, %s", feature.RecoverManually)
+	c.refuse(plan.Refused{Step: plan.About{Kind: "ca-key", Title: "recover etcd"}, Err: plan.OperatorError{Err: problem}})
 }
 
 // noteOtherServices names the services that depend on the cluster, if a plan adds or removes hosts without regard to them.

@@ -63,6 +63,7 @@ var checks = []check{
 		except("it disrupts nothing", Leaving)}},
 	{(*Change).checkOutOfService, []exemption{emergencies, destruction, except("it finishes those hosts first", Rolling)}},
 	{(*Change).checkMemberUnits, []exemption{withoutFile}},
+	{(*Change).checkRecoveryKey, nil},
 	{(*Change).checkHostPaths, []exemption{except("it removes only its own files", Leaving)}},
 	{(*Change).noteOtherServices, []exemption{withoutFile}},
 	{(*Change).checkHostFaults, []exemption{emergencies, destruction}},

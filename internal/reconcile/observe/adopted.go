@@ -76,9 +76,7 @@ func becomesWorker(h *model.Host, g *goal.Goal, id model.HostID, f inspect.Facts
 		return false
 	}
 
-	adoptedAsWorker := g.File.IsFound(string(id)) && !g.File.Runs(string(id), model.APIServer) // it may have a unit that it never used
-	hasServer := h.Runs(model.APIServer) || (f.Services[model.APIServer].Installed && !adoptedAsWorker)
-	hasRole := hasServer || h.Etcd.Member.Not(model.NoMember)
+	hasRole := h.Runs(model.APIServer) || f.Services[model.APIServer].Installed || h.Etcd.Member.Not(model.NoMember)
 	return f.Demoting || (hasRole && !needsOwnServer(g, id, f))
 }
 

@@ -120,7 +120,8 @@ func onlyWorker(g *goal.Goal, o *Observation, id model.HostID, f inspect.Facts) 
 // noControlPlane describes an adopted host that the file lists as a control plane node, and that has no trace of one.
 func noControlPlane(g *goal.Goal, id model.HostID, f inspect.Facts) model.Problem {
 	at := g.Layout.PKI
-	if !g.Hosts[id].Node.ControlPlane || f.Data || f.Up(model.APIServer) ||
+	hasServer := f.Up(model.APIServer) || (f.Services[model.APIServer].Installed && f.Files[at.SAKey] != nil)
+	if !g.Hosts[id].Node.ControlPlane || f.Data || hasServer ||
 		len(f.Files[at.CA.Key])+len(f.Files[at.Leaf(pki.APIServer).Cert]) > 0 {
 		return model.Problem{}
 	}

@@ -199,7 +199,8 @@ func (c Cluster) keys(g *Findings) {
 	for _, ca := range lists.Set(cas) {
 		if !found[ca] {
 			g.add(strings.Join(c.controlPlanes(), ", "), "the key of "+ca+" was found on no host",
-				"certificates cannot be renewed or issued, so hosts cannot join or change their addresses: "+
+				"certificates cannot be renewed or issued, so hosts cannot join or change their addresses; if it is etcd's CA, quorate cannot "+
+					"restore etcd either: "+
 					"put it next to the certificate on a control plane node, or pass a Kubernetes CA's key to adopt with --ca-key")
 		}
 	}

@@ -59,7 +59,8 @@ var (
 	}
 	withFile = []string{
 		"plan, status, etcd status, members and snapshot, kubeconfig, doctor refs",
-		"etcd restore and etcd recover; to several members only if etcd has neither a loopback address nor --force-new-cluster",
+		"etcd restore and etcd recover, with the key of etcd's CA; to several members only if etcd has neither a loopback address nor " +
+			"--force-new-cluster",
 		"renewing component certificates before they expire, if quorate has the keys of both the Kubernetes CA and etcd's",
 	}
 	withOneLayout = []string{

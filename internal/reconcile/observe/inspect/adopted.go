@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/reconcile/goal"
 )
 
 // UnitFlags reads the flags of an adopted etcd unit, or returns nil if the host has none. It uses the unit's files, because the process
@@ -51,6 +52,19 @@ func (f *Facts) readProxy(at layout.Layout) {
 			if strings.HasSuffix(server.Address, ":"+at.APIServer.Port) {
 				f.Backends = append(f.Backends, server.Address)
 			}
+		}
+	}
+}
+
+// hideUnusedUnits forgets the control plane's units on a host that was adopted without them. Packages and guides install them on workers.
+func (f *Facts) hideUnusedUnits(g *goal.Goal, id model.HostID) {
+	if g.Host(id).Origin != model.FoundUnits || !g.Layout.Origins.Cloned(model.Kubelet) {
+		return
+	}
+
+	for _, c := range []model.Component{model.Etcd, model.APIServer, model.ControllerManager, model.Scheduler} {
+		if !g.File.Runs(string(id), c) && !f.Up(c) {
+			delete(f.Services, c)
 		}
 	}
 }

@@ -42,6 +42,7 @@ func (f Facts) Taken(file *spec.Cluster) (ports []string) {
 // Blank reports whether the host has no trace of an adopted cluster.
 func (f Facts) Blank() bool {
 	return f.Err == nil && f.Server == "" && !f.Data && f.KubeletCert == nil && !f.Up(model.Kubelet) && !f.wasNode() &&
+		!f.Services[model.APIServer].Installed && // a hand-written one may have neither a kubelet nor etcd beside it
 		(f.Marker == "" || f.EtcdFlags == nil) // a dedicated member has no data while it rejoins
 }
 

@@ -136,7 +136,7 @@ type Facts struct {
 	KubeletEmbedded  []byte            // a client certificate in the kubelet's kubeconfig, which the kubelet does not rotate
 	KubeletServing   []byte            // the serving certificate that it requested with serverTLSBootstrap
 
-	// Inventory is empty unless the cluster has hand-written units.
+	// Inventory is empty unless the cluster is adopted.
 	Inventory inventory.Inventory `json:"-"`
 	// Demoting means that layout.Own.Demotion exists.
 	Demoting bool `json:",omitempty"`

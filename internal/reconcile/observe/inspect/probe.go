@@ -107,6 +107,7 @@ func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limi
 	if at.PKI != g.Layout.PKI { // hosts are compared by the cluster's paths
 		layout.CopyToPaths(f.Files, at, g.Layout)
 	}
+	f.hideUnusedUnits(g, id)
 	f.AtEtcd = cmp.Or(g.Host(id).EtcdAt, f.AtEtcd)
 	if g.Host(id).Inputs.Proxy == component.AdoptedProxy {
 		f.readProxy(at)

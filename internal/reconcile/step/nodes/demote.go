@@ -59,7 +59,15 @@ func (s StopControlPlane) Need(c model.Cluster) error {
 	if precond.RepointsKubelet(c, h, s.Want) {
 		return errors.New("its kubelet does not use the endpoint yet")
 	}
-	return cmp.Or(s.EndpointWorks(c), s.OutsideReady(h))
+	return cmp.Or(kubeletRuns(h), s.EndpointWorks(c), s.OutsideReady(h))
+}
+
+// kubeletRuns also keeps the engine from starting a kubelet that one of these steps is restarting.
+func kubeletRuns(h *model.Host) error {
+	if h.Up() && !h.Runs(model.Kubelet) {
+		return errors.New("its kubelet is not running")
+	}
+	return nil
 }
 
 // Effect implements plan.Step.
@@ -108,7 +116,7 @@ func (s RemoveControlPlane) Need(c model.Cluster) error {
 	if needsStop(c.At(s.clean.ID)) {
 		return errors.New("its control plane has not been stopped yet")
 	}
-	return s.clean.Need(c)
+	return cmp.Or(s.clean.Need(c), kubeletRuns(c.At(s.clean.ID)))
 }
 
 // Effect implements plan.Step.

@@ -5,9 +5,6 @@ secrets=$(tr '\n' ' ' <$AT_DEMOTION)
 
 # stop_pod NAME: unlike stop_services, it leaves no link by which the manifest could be put back.
 stop_pod() {
-	k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)
-	[ ! -e "$AT_MANIFESTS/$1.yaml" ] || echo "kept $k"
-	forget_pods "$1" || die "the kubelet does not restart"
 	back_up "$AT_MANIFESTS/$1.yaml"
 	remove_pods "$1" || die "$1 does not stop"
 	rm -f "$AT_STOPPED/$1.yaml"
@@ -17,7 +14,12 @@ release_vip
 for f in "$AT_MANIFESTS"/*; do ! grep -qsw cp_enable "$f" || back_up "$f"; done # kube-vip
 
 # etcd runs until its member has been removed.
-for name in $leaving_pods; do [ "$mode $name" = "stop $UNIT_ETCD" ] || stop_pod "$name"; done
+stopping=
+for name in $leaving_pods; do [ "$mode $name" = "stop $UNIT_ETCD" ] || stopping="$stopping $name"; done
+k=$AT_KEPT/$(date -u +%Y%m%dT%H%M%SZ)
+forget_pods $stopping || die "the kubelet does not restart"
+[ ! -d "$k" ] || echo "kept $k"
+for name in $stopping; do stop_pod "$name"; done
 for name in $leaving_units; do [ "$mode $name" = "stop $UNIT_ETCD" ] || disable_units "$name"; done
 [ "$mode" = clean ] || exit 0
 
@@ -43,6 +45,8 @@ rm -f $AT_FENCE
 systemctl daemon-reload
 for table in quorate_apiserver quorate_etcd; do nft delete table inet $table 2>/dev/null; done
 
-find_keys $AT_KEPT | while IFS= read -r f; do in_use "$f" || echo "left $f, which may contain a key that a worker should not have"; done
+find_keys $AT_KEPT | while IFS= read -r f; do
+	[ "${f%/*}" = "${AT_KUBELET_CLIENT%/*}" ] || in_use "$f" || echo "left $f, which may contain a key that a worker should not have"
+done
 [ ! -d $AT_SNAPSHOTS ] || echo "left $AT_SNAPSHOTS: any snapshots in it have the cluster's Secrets"
 sync

@@ -59,10 +59,7 @@ func checkDemotion(ctx context.Context, e remote.Env) error {
 
 // leaveOwnServer points the kubeconfigs of a unit to the endpoint, if they have the host's own API server.
 func leaveOwnServer(ctx context.Context, e remote.Env, c model.Component) error {
-	paths := e.Inventory().Components[c].Paths(func(f inventory.File) bool {
-		server, _ := kubeconfig.Server(f.Kubeconfig) // empty for any other file
-		return isOwnServer(e, server)
-	})
+	paths := e.Inventory().Components[c].Paths(func(f inventory.File) bool { return f.Kubeconfig != nil })
 	found, _, err := remote.Gather(ctx, e.Host, paths)
 	if err != nil {
 		return err
@@ -71,7 +68,15 @@ func leaveOwnServer(ctx context.Context, e remote.Env, c model.Component) error 
 	var files []host.File
 	for _, path := range paths {
 		f := found[path].At(path)
-		if server, _ := kubeconfig.Server(f.Content); strings.HasPrefix(server, "http:") {
+		server, err := kubeconfig.Server(f.Content)
+		if err != nil {
+			return host.Errorf(e.Host.Name(), "%s: %w", path, err)
+		}
+		if !isOwnServer(e, server) {
+			continue
+		}
+
+		if strings.HasPrefix(server, "http:") {
 			return host.Errorf(e.Host.Name(), "%s has the insecure port %s; give it credentials for https://%s, restart %s, and apply again",
 				path, server, e.Goal.Base.Endpoint(), c)
 		}
