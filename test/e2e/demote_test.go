@@ -73,7 +73,7 @@ func testAdoptDemote(t *testing.T, c *cluster) {
 
 	c.becomeWorkers(t, "cp2", "cp3")
 	t.Log(c.plan(t).want(t, 2).says(t, "make it a worker").out)
-	c.begin(t).killedAfter(t, "stop-control-plane")
+	c.begin(t).killedAfter(t, "begin-demotion")
 	c.probed(t)
 
 	c.areWorkers(t, "cp1", adminKubectl, "cp2", "cp3")
@@ -110,7 +110,7 @@ func testUnitsDemote(t *testing.T, c *cluster) {
 
 	c.becomeWorkers(t, "cp2", "cp3")
 	t.Log(c.plan(t).want(t, 2).says(t, "make it a worker").out)
-	c.begin(t).killedAfter(t, "stop-control-plane")
+	c.begin(t).killedAfter(t, "begin-demotion")
 	c.smoothly(t, "apply")
 
 	c.areWorkers(t, "cp1", handKubectl, "cp2", "cp3")

@@ -95,7 +95,9 @@ func (g *Goal) Initial(id model.HostID, names model.HostSet, have model.Cluster)
 		return stay
 	}
 	// A member that joins starts with exactly the members that exist, and learns of later ones once they vote.
+	member := have.Hosts[id].Etcd.Member
+	joins := h.Joins || member.Is(model.Unstarted) || member.Is(model.Learner) // an adopted one may have lost its data
 	return stay.With(lists.Where(g.joining(g.members), func(other model.HostID) bool {
-		return !h.Joins || have.Hosts[other].Etcd.Member.Is(model.Voter)
+		return !joins || have.Hosts[other].Etcd.Member.Is(model.Voter)
 	})...)
 }

@@ -64,12 +64,19 @@ func HostLayout(at layout.Layout, a *spec.Adopted, host string) layout.Layout {
 
 // On returns the goal for a step on a host, whose paths and unit names may differ from the cluster's.
 func (g *Goal) On(id model.HostID) *Goal {
-	if a := g.Base.Spec.Adopted; a == nil || len(a.HostPaths)+len(a.HostUnits) == 0 {
+	if a := g.adopted(); a == nil || len(a.HostPaths)+len(a.HostUnits) == 0 {
 		return g
 	}
 
 	own := *g
 	own.clusterLayout = cmp.Or(g.clusterLayout, &g.Layout)
-	own.Layout = HostLayout(*own.clusterLayout, g.Base.Spec.Adopted, string(id))
+	own.Layout = HostLayout(*own.clusterLayout, g.adopted(), string(id))
 	return &own
+}
+
+func (g *Goal) adopted() *spec.Adopted {
+	if g.File == nil {
+		return nil
+	}
+	return g.File.Spec.Adopted
 }

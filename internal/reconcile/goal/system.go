@@ -26,7 +26,7 @@ const ForwardIPv6 = "net.ipv6.conf.all.forwarding"
 
 // LayoutOn returns the paths on one host, which may have its own container runtime, or entries in spec.adopted.hostPaths and hostUnits.
 func (g *Goal) LayoutOn(id model.HostID) layout.Layout {
-	at := HostLayout(*cmp.Or(g.clusterLayout, &g.Layout), g.Base.Spec.Adopted, string(id))
+	at := HostLayout(*cmp.Or(g.clusterLayout, &g.Layout), g.adopted(), string(id))
 	if h, ok := g.Hosts[id]; ok && h.Inputs.Layout.CRIO {
 		return at.WithCRIO()
 	} else if ok && h.Inputs.Layout.OnDocker() {

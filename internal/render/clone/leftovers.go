@@ -10,7 +10,7 @@ import (
 
 // clusterWide matches comments, and the settings in which one host's address is the same for all.
 var clusterWide = regexp.MustCompile(`(?im)^\s*#.*|` +
-	`(etcd[-_]servers|initial[-_]cluster|service-account-issuer|no_proxy|\bserver"?:?)[= ]+\S+`)
+	`(etcd[-_]servers|initial[-_]cluster"?:?|service-account-issuer|no_proxy|\bserver"?:?)[= ]+\S+`)
 
 // Leftovers returns the paths of the derived files that still have the existing host's address.
 func (p Pair) Leftovers(files []host.File) []string {

@@ -43,7 +43,7 @@ type StopControlPlane struct{ precond.Host }
 
 // About implements plan.Step.
 func (s StopControlPlane) About() plan.About {
-	return plan.About{Kind: "stop-control-plane", Host: s.ID, Title: "stop its control plane",
+	return plan.About{Kind: "begin-demotion", Host: s.ID, Title: "stop its control plane",
 		Why: whyDemoted + "; a kubelet or kube-proxy unit that uses the local API server restarts with the endpoint"}
 }
 
