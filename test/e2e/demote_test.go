@@ -25,7 +25,8 @@ systemctl daemon-reload; systemctl restart kube-etcd`
 
 // controlPlaneLeftovers prints the processes, keys and data that a worker must not have.
 const controlPlaneLeftovers = `pidof etcd kube-apiserver kube-controller-manager kube-scheduler
-find /etc /var/lib/quorate /var/lib/etcd /data -name ca.key -o -name ca-key.pem -o -name sa.key -o -name sa-key.pem -o -name member 2>/dev/null
+find /etc /var/lib/quorate -name ca.key -o -name ca-key.pem -o -name sa.key -o -name sa-key.pem
+find /var/lib/etcd /data -name member -o -name '*.wal' 2>/dev/null
 find /etc -name admin.conf -o -name 'etcd-key.pem' -o -name 'encryption-config*'; true`
 
 func (c *cluster) becomeWorkers(t *testing.T, hosts ...string) {
@@ -111,7 +112,7 @@ func testUnitsDemote(t *testing.T, c *cluster) {
 	c.becomeWorkers(t, "cp2", "cp3")
 	t.Log(c.plan(t).want(t, 2).says(t, "make it a worker").out)
 	c.begin(t).killedAfter(t, "begin-demotion")
-	c.smoothly(t, "apply")
+	c.smoothly(t, "apply").says(t, "/root/.kube/config, which may contain a key", "member: this etcd data") // from before the restore
 
 	c.areWorkers(t, "cp1", handKubectl, "cp2", "cp3")
 	c.hasNone(t, "cp1", `grep -hF -e "$1" -e "$2" /etc/etcd.conf.yml /etc/systemd/system/kube-*.service /data/k8s/kube-nginx/*.conf; true`,

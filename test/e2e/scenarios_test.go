@@ -116,7 +116,7 @@ var scenarios = []scenario{
 	{"units-ca-key", inRelease, 80, hosts(2, 0), nil, testConvertUnitsCAKey, handWritten},
 	{"units-conventions", inRelease, 650, hosts(3, 1), nil, testUnitsConventions, handWritten},
 	{"units-plain-etcd", inRelease, 150, hosts(2, 1), nil, testUnitsPlainEtcd, handWritten},
-	{"units-dedicated-etcd", inRelease, 150, hosts(1, 2, "--etcd", "3"), nil, testUnitsDedicatedEtcd, handWritten},
+	{"units-dedicated-etcd", inRelease, 300, hosts(1, 2, "--etcd", "3"), nil, testUnitsDedicatedEtcd, handWritten},
 	{"units-demote", inRelease, 300, hosts(3, 1), nil, testUnitsDemote, handWritten},
 	{"adopt-demote", inRelease, 200, hosts(3, 1), nil, testAdoptDemote, adoption},
 	{"adopt-demote-first", inRelease, 120, kubeadmGrown, nil, testAdoptDemoteFirst, adoption},

@@ -42,8 +42,14 @@ func (f Facts) Taken(file *spec.Cluster) (ports []string) {
 // Blank reports whether the host has no trace of an adopted cluster.
 func (f Facts) Blank() bool {
 	return f.Err == nil && f.Server == "" && !f.Data && f.KubeletCert == nil && !f.Up(model.Kubelet) && !f.wasNode() &&
-		!f.Services[model.APIServer].Installed && // a hand-written one may have neither a kubelet nor etcd beside it
+		!f.usesAPIServerUnit() && // a hand-written one may have neither a kubelet nor etcd beside it
 		(f.Marker == "" || f.EtcdFlags == nil) // a dedicated member has no data while it rejoins
+}
+
+// usesAPIServerUnit is false for a unit that merely came with a package.
+func (f Facts) usesAPIServerUnit() bool {
+	unit := f.Services[model.APIServer]
+	return unit.Installed && (unit.Boot == "enabled" || f.Up(model.APIServer))
 }
 
 // Ours reports whether quorate installed the host's kubelet, which it never does on an adopted host. This identifies a new machine that

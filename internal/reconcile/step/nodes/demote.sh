@@ -39,7 +39,11 @@ for f in $AT_CA_KEY $AT_ETCD_CA_KEY $AT_SA_KEY; do ! in_use "$f" || echo "left t
 case " $leaving_units $leaving_pods " in *" $UNIT_ETCD "*) remove_etcd_data ;; esac
 back_up_secrets
 
-for name in $leaving_units; do back_up "$(systemctl show -p FragmentPath "$name.service" | cut -d= -f2-)" "$AT_UNITS/$name.service.d"; done
+for name in $leaving_units; do
+	f=$(systemctl show -p FragmentPath "$name.service" | cut -d= -f2-)
+	[ "$f" != /dev/null ] || f=$AT_UNITS/$name.service # it is masked
+	back_up "$f" "$AT_UNITS/$name.service.d"
+done
 @FENCE@
 rm -f $AT_FENCE
 systemctl daemon-reload
@@ -48,5 +52,6 @@ for table in quorate_apiserver quorate_etcd; do nft delete table inet $table 2>/
 find_keys $AT_KEPT | while IFS= read -r f; do
 	[ "${f%/*}" = "${AT_KUBELET_CLIENT%/*}" ] || in_use "$f" || echo "left $f, which may contain a key that a worker should not have"
 done
+find $AT_KEPT -type d -name member 2>/dev/null | sed 's/.*/left &: this etcd data has the Secrets of the cluster/'
 [ ! -d $AT_SNAPSHOTS ] || echo "left $AT_SNAPSHOTS: any snapshots in it have the cluster's Secrets"
 sync

@@ -89,6 +89,9 @@ func leaveOwnServer(ctx context.Context, e remote.Env, c model.Component) error 
 }
 
 func isOwnServer(e remote.Env, server string) bool {
+	if server != "" && !strings.Contains(server, "://") { // clients accept a bare address
+		server = "http://" + server
+	}
 	u, err := url.Parse(server)
 	if err != nil || u.Host == e.Goal.Base.Endpoint() {
 		return false
