@@ -38,7 +38,7 @@ func TestSnapshotsAsPeopleKeepThem(t *testing.T) {
 	open := func(given string) *Request {
 		r := &Request{Snapshot: given, Host: "cp1", Command: spell}
 		t.Cleanup(r.Close)
-		if err := r.openBackup(t.Context(), e, ob.Goal.Layout, found.hosts); err != nil {
+		if err := r.openBackup(t.Context(), e, ob.Goal.File, found.hosts); err != nil {
 			t.Fatal(err)
 		}
 		return r

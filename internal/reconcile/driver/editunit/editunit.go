@@ -89,7 +89,8 @@ func moveStaleLog(ctx context.Context, e remote.Env) error {
 		return nil
 	}
 
-	kept, err := remote.Sh(ctx, e, "move etcd's old log aside", staleLogScript, at.Service(model.Etcd), at.Etcd.Member(), at.Etcd.Log, at.Own.Kept)
+	args := []string{at.Service(model.Etcd), at.Etcd.Member(), at.Etcd.Log, at.Own.Kept}
+	kept, err := remote.Sh(ctx, e, "move etcd's old log aside", staleLogScript, args...)
 	if kept != "" && err == nil {
 		e.Keep("etcd's write-ahead log", kept)
 	}

@@ -143,8 +143,7 @@ func preamble(g *goal.Goal, id model.HostID) string {
 	vars["PATHS"] = lists.Set(paths)
 	vars["PEMS"] = lists.Map(g.Host(id).Certs, func(c pki.Cert) string { return c.Path + ":" + c.KeyPath })
 	vars["KEYS"] = slices.Concat(pki.SharedPaths(g.LayoutOn(id).PKI), []string{g.Layout.Own.ID}, vars["KEYS"])
-	mayBeDemoted := g.File.IsFound(string(id)) || g.Layout.Origins.Cloned(model.Kubelet)
-	mayServe := g.Host(id).Node.ControlPlane || mayBeDemoted
+	mayServe := g.Host(id).Node.ControlPlane || g.Layout.Origins.Adopted() // a worker there may be about to be demoted
 	external := mayServe && g.Base.Spec.LoadBalancer.Kind == spec.ExternalBalancer
 	if (g.Base.Local() || external) && g.File.Spec.ControlPlaneEndpoint != "" {
 		vars["RESOLVE"] = []string{g.File.EndpointHost()}
