@@ -24,7 +24,8 @@ func (o *Observation) EndpointAddresses(file *spec.Cluster) (out []string) {
 		return []string{name}
 	}
 	for id, f := range o.Facts {
-		if o.Goal.Base.Local() || o.Goal.Host(id).Node.ControlPlane || f.Up(model.APIServer) {
+		h, _ := file.Host(string(id))
+		if file.Spec.LoadBalancer.Kind == spec.LocalBalancer || h.Has(spec.RoleControlPlane) || f.Up(model.APIServer) {
 			out = append(out, f.EndpointAt...)
 		}
 		if strings.HasPrefix(f.Server, "https://"+name+":") {

@@ -62,7 +62,6 @@ func (s StopControlPlane) Need(c model.Cluster) error {
 	return cmp.Or(kubeletRuns(h), s.EndpointWorks(c), s.OutsideReady(h))
 }
 
-// kubeletRuns also keeps the engine from starting a kubelet that one of these steps is restarting.
 func kubeletRuns(h *model.Host) error {
 	if h.Up() && !h.Runs(model.Kubelet) {
 		return errors.New("its kubelet is not running")
