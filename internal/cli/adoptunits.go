@@ -30,7 +30,7 @@ func (a *adopting) units(cmd *cobra.Command, o adopt.Options, by adopt.UnitsErro
 	options := units.Options{Name: o.Name, SSH: o.SSH, Of: of, Now: o.Now, CAKey: o.CAKey, CAKeyFile: o.CAKeyFile}
 	found := units.Find(cmd.Context(), hosts, options.CAKey, o.Connect)
 	file, refused := found.File(options)
-	r := found.Report(refused)
+	r := found.Report(file, refused)
 	if err := a.keep(r.Text()); err != nil {
 		return err
 	}

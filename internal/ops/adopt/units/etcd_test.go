@@ -19,7 +19,7 @@ func adoptOne(t *testing.T, more map[string]string) (text, report string) {
 	c := Find(t.Context(), []host.Host{controlPlane(t, "cp1", "10.0.0.11", more)}, nil, nil)
 	c.NodesErr, c.Version = "", "v1.36.3"
 	out, err := c.File(Options{SSH: spec.SSH{User: "root"}, Now: time.Unix(1800000000, 0)})
-	return string(out), c.Report(err).Text()
+	return string(out), c.Report(out, err).Text()
 }
 
 func TestSecondEtcd(t *testing.T) {

@@ -68,6 +68,8 @@ type Service struct {
 	flags   edit.Flags
 	dir     string // its working directory
 	fails   bool   // the unit should be running but has no process
+
+	scripted bool // its flags are in a script that the unit starts
 }
 
 // Flag is one flag of a service.
@@ -211,6 +213,7 @@ func readService(a host.Reply, component, unit, program string, argv []string) S
 	isWrapped := len(argv) > 0 && path.Base(argv[0]) != path.Base(u.Binary())
 	if isEtcd(s) && isWrapped && !u.Flags().Has("data-dir") { // etcd's defaults would be mistaken for its settings
 		s.Problem = "its unit starts " + u.Binary() + " instead of etcd itself"
+		s.scripted = true
 		return s
 	}
 

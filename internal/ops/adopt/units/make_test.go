@@ -153,7 +153,7 @@ func TestFileOfUnusualLayouts(t *testing.T) {
 			want: "cp2 runs etcd and controllers, but no API server", refused: true},
 		"a script that starts etcd": {address: "10.0.0.12",
 			second: map[string]string{"running": api + wrapped, etcdUnit: "[Service]\nExecStart=/opt/start.sh\n"},
-			want:   "its unit starts /opt/start.sh", refused: true},
+			want:   "its unit starts /opt/start.sh instead of etcd itself; make ExecStart run etcd", refused: true},
 	} {
 		maps.Copy(c.second, certs)
 		hosts := []host.Host{controlPlane(t, "cp1", "10.0.0.11", certs), controlPlane(t, "cp2", c.address, c.second)}
@@ -162,7 +162,7 @@ func TestFileOfUnusualLayouts(t *testing.T) {
 
 		text, err := found.File(Options{SSH: spec.SSH{User: "root"}})
 
-		if all := string(text) + found.Report(err).Text(); (err != nil) != c.refused || !strings.Contains(all, c.want) {
+		if all := string(text) + found.Report(text, err).Text(); (err != nil) != c.refused || !strings.Contains(all, c.want) {
 			t.Errorf("%s: %v; want %q in\n%s", name, err, c.want, text)
 		}
 	}

@@ -59,6 +59,9 @@ func (m *maker) checkMembers() {
 		member, _ := h.Service("etcd")
 		hasControllers := h.runs(model.ControllerManager) || h.runs(model.Scheduler)
 		switch {
+		case member.scripted:
+			m.refuse("the flags of etcd on %s are not known: %s; make ExecStart run etcd itself with the flags that it has now, "+
+				"run systemctl daemon-reload, and adopt again", h.Name, member.Problem)
 		case member.Problem != "":
 			m.refuse("the flags of etcd on %s are not known: %s", h.Name, member.Problem)
 		case h.runs(model.APIServer) && !h.runs(model.Etcd) && h.isAmong(members):

@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/remote/sibling"
 	"quorate.dev/quorate/internal/util/finding"
@@ -73,8 +74,8 @@ var (
 	}
 )
 
-// Report evaluates the cluster. refused is the reason why there is no cluster file, or nil if there is one.
-func (c Cluster) Report(refused error) Report {
+// Report evaluates the cluster. Its arguments are the results of File.
+func (c Cluster) Report(file []byte, refused error) Report {
 	r := Report{Cluster: c, Findings: c.findings(), Works: always}
 	if refused != nil {
 		r.Refused, r.WorksNot = refused.Error(), []string{"every command that needs a cluster file, since none could be written"}
@@ -85,7 +86,7 @@ func (c Cluster) Report(refused error) Report {
 		return r
 	}
 	r.Supported = true
-	if c.layoutsDiffer() {
+	if layoutsDiffer(file) {
 		r.Works = slices.Concat(withFile, always)
 		r.WorksNot = append([]string{"adding, removing or moving hosts, restoring onto new ones, upgrades, rotate, roll and drill: " +
 			"the hosts differ in their paths or unit names"}, worksNot...)
@@ -103,10 +104,13 @@ func (c Cluster) Report(refused error) Report {
 	return r
 }
 
-func (c Cluster) layoutsDiffer() bool {
-	m := &maker{Cluster: c}
-	m.compose()
-	a := m.file.Spec.Adopted
+func layoutsDiffer(file []byte) bool {
+	parsed, _, err := spec.Parse("this cluster's file", file)
+	if err != nil { // File returns only valid files
+		return false
+	}
+
+	a := parsed.Spec.Adopted
 	return a != nil && len(a.HostPaths)+len(a.HostUnits) > 0
 }
 

@@ -127,7 +127,7 @@ func TestReport(t *testing.T) {
 		}
 		return lost
 	})
-	text := c.Report(nil).Text()
+	text := c.Report(nil, nil).Text()
 	testenv.Contains(t, text,
 		"cp1        10.0.0.11  kube-apiserver           unit kube-apiserver, active, enabled           /opt/k8s/bin/kube-apiserver",
 		"/etc/systemd/system/kube-controller-manager.service /etc/kubernetes/kube-controller-manager.env",
@@ -154,7 +154,7 @@ func TestReport(t *testing.T) {
 	if t.Failed() {
 		t.Log("\n" + text)
 	}
-	out, err := json.Marshal(c.Report(nil))
+	out, err := json.Marshal(c.Report(nil, nil))
 	if err != nil || !bytes.Contains(out, []byte(`"component":"etcd","unit":"kube-etcd"`)) || bytes.Contains(out, []byte("bbbb")) {
 		t.Errorf("%v\n%s", err, out)
 	}
@@ -189,7 +189,7 @@ func TestFindings(t *testing.T) {
 			strings.Replace(file(t, "kube-nginx.conf"), "10.0.0.12", "10.0.0.99", 1), "lists 10.0.0.99"},
 	} {
 		more := map[string]string{"ca": ca, "kubernetes": soon, c.part: c.text}
-		got := Find(t.Context(), []host.Host{controlPlane(t, "cp1", "10.0.0.11", more)}, nil, nil).Report(nil).Text()
+		got := Find(t.Context(), []host.Host{controlPlane(t, "cp1", "10.0.0.11", more)}, nil, nil).Report(nil, nil).Text()
 		if !strings.Contains(got, c.says) {
 			t.Errorf("%s: the report does not say %q:\n%s", name, c.says, got)
 		}
@@ -202,8 +202,9 @@ func TestSecrets(t *testing.T) {
 		"file /etc/systemd/system/kube-scheduler.service": "[Service]\n" +
 			"ExecStart=/x --bootstrap-token=hidden1 --some-password hidden2 --token-ttl=1\n"}
 	c := Find(t.Context(), []host.Host{controlPlane(t, "cp1", "10.0.0.11", more)}, nil, nil)
-	out, _ := json.Marshal(c.Report(nil))
-	if text := c.Report(nil).Text(); strings.Contains(text+string(out), "hidden") || !strings.Contains(text, "--bootstrap-token=(not shown)") {
+	out, _ := json.Marshal(c.Report(nil, nil))
+	text := c.Report(nil, nil).Text()
+	if strings.Contains(text+string(out), "hidden") || !strings.Contains(text, "--bootstrap-token=(not shown)") {
 		t.Error(text)
 	}
 }
