@@ -10,6 +10,22 @@ stop_pod() {
 	rm -f "$AT_STOPPED/$1.yaml"
 }
 
+# back_up_unit NAME: moves every definition of a unit away, because a mask or a file in /etc can hide that of a package.
+back_up_unit() {
+	moved=
+	while :; do
+		unit_file=$(systemctl show -p FragmentPath "$1.service" | cut -d= -f2-)
+		if [ "$unit_file" = /dev/null ]; then unit_file=$AT_UNITS/$1.service; fi # it is masked
+		if [ -z "$unit_file" ] || [ "$unit_file" = "$moved" ]; then break; fi
+
+		disable_units "$1"
+		back_up "$unit_file"
+		moved=$unit_file
+		systemctl daemon-reload
+	done
+	back_up "$AT_UNITS/$1.service.d"
+}
+
 release_vip
 for f in "$AT_MANIFESTS"/*; do ! grep -qsw cp_enable "$f" || back_up "$f"; done # kube-vip
 
@@ -39,11 +55,7 @@ for f in $AT_CA_KEY $AT_ETCD_CA_KEY $AT_SA_KEY; do ! in_use "$f" || echo "left t
 case " $leaving_units $leaving_pods " in *" $UNIT_ETCD "*) remove_etcd_data ;; esac
 back_up_secrets
 
-for name in $leaving_units; do
-	f=$(systemctl show -p FragmentPath "$name.service" | cut -d= -f2-)
-	[ "$f" != /dev/null ] || f=$AT_UNITS/$name.service # it is masked
-	back_up "$f" "$AT_UNITS/$name.service.d"
-done
+for name in $leaving_units; do back_up_unit "$name"; done
 @FENCE@
 rm -f $AT_FENCE
 systemctl daemon-reload

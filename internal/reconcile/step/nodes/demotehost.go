@@ -60,6 +60,7 @@ func checkDemotion(ctx context.Context, e remote.Env) error {
 // leaveOwnServer points the kubeconfigs of a unit to the endpoint, if they have the host's own API server.
 func leaveOwnServer(ctx context.Context, e remote.Env, c model.Component) error {
 	paths := e.Inventory().Components[c].Paths(func(f inventory.File) bool { return f.Kubeconfig != nil })
+	bootstrap := e.Inventory().Components[c].Paths(func(f inventory.File) bool { return f.Bootstrap }) // these need no restart
 	found, _, err := remote.Gather(ctx, e.Host, paths)
 	if err != nil {
 		return err
@@ -76,7 +77,7 @@ func leaveOwnServer(ctx context.Context, e remote.Env, c model.Component) error 
 			continue
 		}
 
-		if strings.HasPrefix(server, "http:") {
+		if serverURL(server).Scheme == "http" {
 			return host.Errorf(e.Host.Name(), "%s has the insecure port %s; give it credentials for https://%s, restart %s, and apply again",
 				path, server, e.Goal.Base.Endpoint(), c)
 		}
@@ -85,20 +86,36 @@ func leaveOwnServer(ctx context.Context, e remote.Env, c model.Component) error 
 		}
 		files = append(files, f)
 	}
+
+	onlyBootstrap := !slices.ContainsFunc(files, func(f host.File) bool { return !slices.Contains(bootstrap, f.Path) })
+	hasOther := len(paths) > len(bootstrap) // both flags may name one file
+	if len(files) > 0 && onlyBootstrap && hasOther {
+		return remote.Write(ctx, e, files)
+	}
 	return remote.Exchange(ctx, e, files, []string{e.Goal.Layout.Service(c)})
 }
 
-func isOwnServer(e remote.Env, server string) bool {
-	if server != "" && !strings.Contains(server, "://") { // clients accept a bare address
+// serverURL reads an address as clients do, which use HTTP if it has no scheme. The result is empty if the address is invalid.
+func serverURL(server string) *url.URL {
+	if !strings.Contains(server, "://") {
 		server = "http://" + server
 	}
+
 	u, err := url.Parse(server)
-	if err != nil || u.Host == e.Goal.Base.Endpoint() {
+	if err != nil {
+		return &url.URL{}
+	}
+	return u
+}
+
+func isOwnServer(e remote.Env, server string) bool {
+	u := serverURL(server)
+	if u.Host == "" || u.Host == e.Goal.Base.Endpoint() {
 		return false
 	}
 
 	isServerPort := u.Port() == e.Goal.Layout.APIServer.Port || u.Scheme == "http" // old API servers have an insecure port
-	return isServerPort && (inspect.Loopback(u.Hostname()) || e.At(server) == e.ID())
+	return isServerPort && (inspect.Loopback(u.Hostname()) || e.At(u.String()) == e.ID())
 }
 
 // Do implements step.Action. The Node changes after the keys are gone, because pods may then be scheduled on it.
