@@ -46,6 +46,9 @@ const (
 	NumComponents
 )
 
+// ComponentSet is a set of components.
+type ComponentSet [NumComponents]bool
+
 var componentNames = [NumComponents]string{
 	"containerd", "etcd", "kube-apiserver", "kube-controller-manager",
 	"kube-scheduler", "front-door", "quorate-lb", "haproxy", "keepalived", "pod-network", "kubelet", "kube-proxy",
@@ -143,6 +146,7 @@ type Host struct {
 	Recorder         Installed        // the etcd history recorder; set only if the host responds
 	BackupTo         string           // desired state only: where the maintenance timer uploads complete backups
 	Certs            Known[Installed] // the leaf certificates; the digest covers their required contents
+	RenewalRestarts  ComponentSet     // observed state only: the working adopted units that restart when its certificates are issued
 	InterimCerts     bool             // desired state only: they have a previous address until its move is finished
 	Components       [NumComponents]ComponentState
 	Etcd             EtcdState

@@ -23,6 +23,12 @@ const etcdConfigFile = `set -e; unit=/etc/systemd/system/kube-etcd.service c=/et
 sed -i '/^ *--/d; /^ExecStart/s, .*, --config-file /etc/etcd.conf.yml,' $unit
 systemctl daemon-reload; systemctl restart kube-etcd`
 
+// hiddenUnits puts units where a package would, one behind a copy in /etc and one behind a mask.
+const hiddenUnits = `set -e; cd /etc/systemd/system
+cp kube-apiserver.service /usr/lib/systemd/system
+mv kube-scheduler.service /usr/lib/systemd/system
+systemctl mask --now kube-scheduler`
+
 // controlPlaneLeftovers prints the processes, keys and data that a worker must not have.
 const controlPlaneLeftovers = `pidof etcd kube-apiserver kube-controller-manager kube-scheduler
 find /etc /var/lib/quorate -name ca.key -o -name ca-key.pem -o -name sa.key -o -name sa-key.pem
@@ -109,12 +115,16 @@ func testUnitsDemote(t *testing.T, c *cluster) {
 	c.smoothly(t, "apply")
 	c.restoresUnitsInPlace(t)
 
+	c.on(t, "cp2", hiddenUnits)
 	c.becomeWorkers(t, "cp2", "cp3")
 	t.Log(c.plan(t).want(t, 2).says(t, "make it a worker").out)
 	c.begin(t).killedAfter(t, "begin-demotion")
-	c.smoothly(t, "apply").says(t, "/root/.kube/config, which may contain a key", "member: this etcd data") // from before the restore
+	run(t, c.dir, "roll", "--dry-run", "--command", "true").want(t, 3).says(t, "to a worker is not finished")
+	c.smoothly(t, "apply").says(t, "/root/.kube/config, which may contain a key", "kube-scheduler.kubeconfig, which may contain a key",
+		"member: this etcd data") // from before the restore
 
 	c.areWorkers(t, "cp1", handKubectl, "cp2", "cp3")
+	c.hasNone(t, "cp2", "find /etc/systemd /usr/lib/systemd -name kube-apiserver.service -o -name kube-scheduler.service")
 	c.hasNone(t, "cp1", `grep -hF -e "$1" -e "$2" /etc/etcd.conf.yml /etc/systemd/system/kube-*.service /data/k8s/kube-nginx/*.conf; true`,
 		c.address(t, "cp2"), c.address(t, "cp3"))
 	run(t, c.dir, "status").want(t, 0)

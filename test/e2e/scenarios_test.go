@@ -124,6 +124,7 @@ var scenarios = []scenario{
 	{"units-expired", inRelease, 60, hosts(1, 1), nil, testExpiredUnits, handWritten},
 
 	// What worked before a change works after it: operators' mistakes, and PostgreSQL under writes.
+	{"units-renewal-stops", inRelease, 120, hosts(1, 1), nil, testRenewalStopsAtALoss, handWritten},
 	{"scheduler-rollback", inRelease, 200, createdPair, createdPair, testSchedulerRollsBack, nil},
 	{"controllers-rollback", inRelease, 300, kubeadmUpgraded, kubeadmUpgraded, testControllersRollBack, nil},
 	{"no-false-alarms", inRelease, 120, kubeadmUpgraded, kubeadmUpgraded, testNoFalseAlarms, rolling},

@@ -66,10 +66,7 @@ func testAdoptStyles(t *testing.T, c *cluster) {
 // renewsKubeconfigs makes the client certificates in each host's files due for renewal, which adopt must announce and apply must do.
 func (c *cluster) renewsKubeconfigs(t *testing.T, ca tls.Certificate, files map[string][]string) {
 	t.Helper()
-	soon := time.Now().AddDate(0, 0, 5)
-	for h, paths := range files {
-		c.redate(t, h, []tls.Certificate{ca}, func(x *x509.Certificate) { x.NotBefore, x.NotAfter = soon.AddDate(-1, 0, 0), soon }, paths...)
-	}
+	soon := c.makeDue(t, ca, files)
 	c.adoptInto(t, "the first plan is not empty")
 	c.converge(t)
 	for h, paths := range files {
@@ -80,6 +77,16 @@ func (c *cluster) renewsKubeconfigs(t *testing.T, ca tls.Certificate, files map[
 			}
 		}
 	}
+}
+
+// makeDue has the certificates in each host's files expire in five days, and returns that time.
+func (c *cluster) makeDue(t *testing.T, ca tls.Certificate, files map[string][]string) time.Time {
+	t.Helper()
+	soon := time.Now().AddDate(0, 0, 5)
+	for h, paths := range files {
+		c.redate(t, h, []tls.Certificate{ca}, func(x *x509.Certificate) { x.NotBefore, x.NotAfter = soon.AddDate(-1, 0, 0), soon }, paths...)
+	}
+	return soon
 }
 
 // restyle atomically replaces YAML files on a host with equivalent ones.

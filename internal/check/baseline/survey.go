@@ -85,6 +85,10 @@ func (c *Checker) survey(ctx context.Context, ob *observe.Observation, b *Baseli
 	host.Each(s.probes, func(i int, p probe) { s.probes[i].results, s.probes[i].err = p.try(before) })
 	wg.Wait()
 
+	if s.err == nil {
+		demoted := lists.Where(ob.Have.IDs(), func(id model.HostID) bool { return ob.Have.Hosts[id].BecomesWorker })
+		s.err = s.cluster.omitControlPlaneDaemons(ctx, s.api.Raw, demoted)
+	}
 	s.cluster.leaving = b.Leaving
 	s.probes = append(s.probes, probe{name: "nodes", results: s.cluster.conditions(lists.Without(b.Changed, s.cluster.leaving))})
 	return s

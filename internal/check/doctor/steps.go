@@ -47,7 +47,7 @@ func (p planned) starts(v model.Component) bool {
 	if p.Reboots { // a script may have stopped it
 		return p.after.Runs(v) || p.after.Components[v].Disk.Not("")
 	}
-	return p.after.Runs(v) && !p.during.Runs(v)
+	return p.after.Runs(v) && (p.Restarts[v] || !p.during.Runs(v))
 }
 
 func (p planned) restarts(v model.Component) bool { return p.starts(v) && p.before.Runs(v) }

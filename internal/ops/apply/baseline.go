@@ -160,7 +160,9 @@ func (c *Change) endsWayBack(s plan.Step) bool {
 	if c.purpose == Rotating {
 		return a.Irreversible || a.Kind == certs.DropKey
 	}
-	return a.Irreversible && baseline.Leaves(c.Seen, a.Host) && !c.abandonsPods(a.Host)
+
+	isCleanedUp := baseline.Leaves(c.Seen, a.Host) || c.Seen.Have.At(a.Host).BecomesWorker
+	return a.Irreversible && isCleanedUp && !c.abandonsPods(a.Host)
 }
 
 // abandonsPods reports whether a node is removed without a drain, because its kubelet is down. Its containers may run until the cleanup,

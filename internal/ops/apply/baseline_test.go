@@ -196,3 +196,35 @@ func TestHostsThatRejoinDoNotWaitForEachOther(t *testing.T) {
 		}
 	}
 }
+
+func TestDemotionDestroysNothingBeforeTheComparison(t *testing.T) {
+	c := removal(t)
+	c.Seen.Have.Edit("w1", func(h *model.Host) { h.BecomesWorker = true })
+
+	waits := map[string]bool{}
+	for _, s := range nodes.LeaveRule(c.Seen.Have, c.Seen.Goal.Want) {
+		waits[s.About().Key()] = c.endsWayBack(s)
+	}
+	if !waits["demote@w1"] || waits["begin-demotion@w1"] {
+		t.Errorf("got %v", waits)
+	}
+}
+
+func TestRemovalOfADedicatedMemberIsComparedUnlessItIsARepair(t *testing.T) {
+	for _, healthy := range []bool{true, false} {
+		c := removal(t)
+		c.Seen.Have.Edit("cp4", func(h *model.Host) {
+			h.Components[model.APIServer] = model.ComponentState{Disk: model.Is(""), Running: model.Is("")}
+			h.Keys = model.Is(model.PublicKeys)
+			h.Etcd.Healthy = model.Is(healthy)
+		})
+
+		compared := map[string]bool{}
+		for _, s := range nodes.LeaveRule(c.Seen.Have, c.Seen.Goal.Want) {
+			compared[s.About().Key()] = c.disrupts(s, c.Seen)
+		}
+		if compared["remove-member@cp4"] != healthy || compared["remove-member@cp5"] {
+			t.Errorf("healthy: %t, got %v", healthy, compared)
+		}
+	}
+}

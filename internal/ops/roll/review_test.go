@@ -12,6 +12,9 @@ import (
 	"quorate.dev/quorate/internal/ops/apply"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/step/certs"
+	"quorate.dev/quorate/internal/reconcile/step/nodes"
+	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -31,6 +34,12 @@ func TestFaultsAgainstOperations(t *testing.T) {
 	recovers := func(r model.RecoveryState) func(*fakeCluster) {
 		r.Chosen = model.Recovery{ID: "1", NewHosts: steptest.Hosts("cp2")}
 		return has("cp2", func(h *model.Host) { h.Etcd.Recovery = r })
+	}
+	demotes := func(begun bool) func(*fakeCluster) {
+		return has("w2", func(h *model.Host) {
+			h.BecomesWorker = true
+			h.DemotionBegun = begun
+		})
 	}
 	drained := func(cordonedBefore bool) func(*fakeCluster) {
 		return func(c *fakeCluster) {
@@ -66,6 +75,8 @@ func TestFaultsAgainstOperations(t *testing.T) {
 		{"an address change", moves(model.Move{Begun: true}), others},
 		{"a host that keeps its old address", moves(model.Move{Begun: true, Finished: true}), "leave"},
 		{"a trial of kubelet settings", has("w2", func(h *model.Host) { h.KubeletSettings.Unverified = true }), others},
+		{"a demotion that has not begun", demotes(false), ""},
+		{"a demotion that has stopped", demotes(true), others},
 		{"a node that apply has cordoned", drained(false), others},
 		{"a node that was cordoned before", drained(true), "leave"},
 		{"an upgrade that has stopped", has("w2", func(h *model.Host) { h.Components[model.Kubelet].Version = "v1.23.17" }), ""},
@@ -144,6 +155,47 @@ func TestRestartOfPodsThatWouldNotBeReplaced(t *testing.T) {
 
 	c.deniesPods = true
 	testenv.Contains(t, fmt.Sprint(c.refusalOfStep(t, "cp1", restart)), "shop/cart would not be replaced", "--accept-outage")
+}
+
+func TestStepsThatAlsoRestartTheKubelet(t *testing.T) {
+	renewal := func(restarted model.Component) func(*model.Host) {
+		return func(h *model.Host) {
+			h.Certs = model.Invalid("due")
+			h.RenewalRestarts[restarted] = true
+		}
+	}
+	demotion := func(route model.RouteKind) func(*model.Host) {
+		return func(h *model.Host) {
+			h.BecomesWorker = true
+			h.Via = model.Is(model.Route{Kind: route})
+		}
+	}
+
+	for name, tc := range map[string]struct {
+		edit    func(*model.Host)
+		refused bool
+	}{
+		"a renewal for the kubelet":           {edit: renewal(model.Kubelet), refused: true},
+		"a renewal for the scheduler":         {edit: renewal(model.Scheduler)},
+		"a demotion that moves the kubelet":   {edit: demotion(model.OwnServer), refused: true},
+		"a demotion that leaves it as it was": {edit: demotion(model.SharedBalancer)},
+	} {
+		c := newFakeCluster(t)
+		c.AcceptOutage = true
+		c.sections = []string{"checkpoints", "/cpu_manager_state"}
+		c.seen.Have.Edit("cp2", tc.edit)
+
+		have := c.seen.Have
+		want := steptest.WantBy(steptest.KubeadmOutside, "cp1 cp2 cp3", "w1 w2")
+		step := append(certs.Rule(have.At("cp2"), precond.HostOf(want, "cp2"), have), nodes.LeaveRule(have, want)...)[0]
+
+		if !plan.Disrupts(step, have) {
+			t.Errorf("%s: nothing is compared afterwards", name)
+		}
+		if err := c.Review(t.Context(), apply.Applying, c.seen, plan.AtOnce(have, step)).Refusal(); (err != nil) != tc.refused {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
 }
 
 func (c *fakeCluster) refusalOfStep(t *testing.T, id model.HostID, does plan.Disturbance) error {

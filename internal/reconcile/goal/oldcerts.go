@@ -6,6 +6,9 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/inventory"
+	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // StartupCertFlags returns the flags whose certificates the host's API server reads only at startup.
@@ -20,6 +23,16 @@ func (h *Host) StartupCertFlags() (flags []string) {
 		flags = append(flags, "tls-cert-file")
 	}
 	return flags
+}
+
+// StartupCredentials returns the credentials that an adopted unit, one of inventory.Clients, reads only at startup.
+func (h *Host) StartupCredentials(c model.Component, unit inventory.Service) []inventory.Credential {
+	if unit.IsPod() {
+		return nil
+	}
+
+	reloadsServing := c != model.Kubelet || component.KubeletRereads(h.Inputs.Spec.Kubernetes.Version)
+	return lists.Where(unit.Credentials, func(cred inventory.Credential) bool { return cred.InKubeconfig || !reloadsServing })
 }
 
 // RenewsKubeletConf reports whether apply renews a certificate that is embedded in kubelet.conf. Old versions of kubeadm init left one

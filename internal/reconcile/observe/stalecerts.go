@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/util/lists"
@@ -35,6 +36,37 @@ func restartsForCerts(h *model.Host, want *goal.Host, keys Keyring, f inspect.Fa
 	} else if why != "" {
 		kubelet.Running = kubelet.Running.Because(why)
 	}
+}
+
+// renewalRestarts computes model.Host.RenewalRestarts. Once an adopted certificate has expired, the renewal is a repair and does not wait.
+func renewalRestarts(want *goal.Host, keys Keyring, f inspect.Facts, now time.Time) (units model.ComponentSet) {
+	expired := slices.ContainsFunc(want.Certs, func(c pki.Cert) bool { return c.OnlyEnd && hasExpired(f.Files[c.Path], now) })
+	if keys.Shared == nil || expired || hasExpired(f.KubeletEmbedded, now) {
+		return units
+	}
+
+	isDue := func(cred inventory.Credential) bool {
+		cert, renewed := lists.Find(want.Certs, func(c pki.Cert) bool { return c.OnlyEnd && c.Path == cred.Path })
+		if !renewed {
+			return false
+		}
+
+		text := f.Files[cert.Path]
+		have, err := pki.Inspect(text, keys.ca(cert.Issuer, f))
+		return err == nil && (!pki.Current(have, cert, now) || keys.Shared.Replaced(text))
+	}
+
+	for _, c := range inventory.Clients {
+		hasDueCert := slices.ContainsFunc(want.StartupCredentials(c, f.Inventory.Components[c]), isDue)
+		hasDueConf := c == model.Kubelet && kubeletConfProblem(want, keys, f, now) != ""
+		units[c] = f.Services[c].Up && (hasDueCert || hasDueConf)
+	}
+	return units
+}
+
+func hasExpired(text []byte, now time.Time) bool {
+	cert, err := pki.First(text)
+	return err == nil && now.After(cert.NotAfter)
 }
 
 // awaitsRestart keeps the certificate that an API server presents from counting as wrong while only its restart can change it.

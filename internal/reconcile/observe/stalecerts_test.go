@@ -11,6 +11,8 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/inventory"
+	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
@@ -107,6 +109,34 @@ func TestCertificateInKubeletConf(t *testing.T) {
 		why := certs(want, Keyring{Shared: &shared}, inspect.Facts{KubeletEmbedded: cert}, now.AddDate(c.years, 0, 0)).Why()
 		if strings.Contains(why, "kubelet.conf") != c.renewed {
 			t.Errorf("%v: %q", c, why)
+		}
+	}
+}
+
+func TestRenewalRestartsOnlyRunningUnitsThatDoNotReload(t *testing.T) {
+	const path = "/srv/scheduler.pem"
+	shared := pkitest.Keys(t)
+	now := time.Now()
+	text, _ := pkitest.Issue(t, shared, pki.Cert{Issuer: pki.KubernetesCA, CommonName: "system:kube-scheduler"}, now)
+	due := pkitest.Parse(t, text).NotAfter.Add(-time.Hour)
+
+	for name, tc := range map[string]struct {
+		at                        time.Time
+		serving, stopped, restart bool
+	}{
+		"due":                   {at: due, restart: true},
+		"expired":               {at: due.AddDate(0, 0, 1)},
+		"not due":               {at: now},
+		"a serving certificate": {at: due, serving: true},
+		"a stopped unit":        {at: due, stopped: true},
+	} {
+		want := &goal.Host{Certs: []pki.Cert{{Path: path, Issuer: pki.AnyCA, OnlyEnd: true}}}
+		f := inspect.Facts{Files: map[string][]byte{path: text}}
+		f.Services = map[model.Component]service.State{model.Scheduler: {Up: !tc.stopped}}
+		f.Inventory.Components[model.Scheduler].Credentials = []inventory.Credential{{Path: path, InKubeconfig: !tc.serving}}
+
+		if got := renewalRestarts(want, Keyring{Shared: &shared}, f, tc.at); got != (model.ComponentSet{model.Scheduler: tc.restart}) {
+			t.Errorf("%s: got %v", name, got)
 		}
 	}
 }

@@ -68,6 +68,8 @@ func (o *Observation) Unfinished() (all []Unfinished) {
 			add(Interrupted, id, "it is configured for another address than the one in the cluster file", apply)
 		case h.Move.Active() && (!h.Move.Finished || h.Move.Gone):
 			add(Interrupted, id, "the change of its address is not finished", apply)
+		case h.BecomesWorker && h.DemotionBegun:
+			add(Interrupted, id, "its change from a control plane node to a worker is not finished", apply)
 		case h.KubeletSettings.Unverified:
 			add(Interrupted, id, "a change to its kubelet's settings is neither verified nor rolled back", apply)
 		case rolling: // its drain looks like that of an apply

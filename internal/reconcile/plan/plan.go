@@ -38,9 +38,12 @@ type Disturbance struct {
 	DeletesProxyPod bool // its kube-proxy pod is deleted
 	RestartsPods    bool // the pods that mount the Kubernetes CA are evicted, on all nodes
 	FailsNode       bool // its node stops working without a drain
+	StopsEtcd       bool // its etcd member exits
 	Reboots         bool // everything that runs there has to start again
 	RunsScript      bool // anything may be restarted
 	MayRepair       bool // the host's faults may be gone before they matter, so the step checks them itself
+
+	Restarts model.ComponentSet // it restarts those of these units that are running, and does not wait for them
 }
 
 // Limit is a class of timeout for steps. The engine defines the durations.

@@ -21,15 +21,17 @@ import (
 )
 
 // Issue issues the host's leaf certificates that are missing, due for renewal, or different from what the file specifies. Running
-// services reload them by themselves.
+// services reload them by themselves, except for some adopted units, which it restarts.
 type Issue struct {
 	precond.Host
 	why       string
 	exclusive string // see plan.About
+	restarts  model.ComponentSet
 }
 
 func (s Issue) About() plan.About {
-	return plan.About{Kind: "certs", Host: s.ID, Title: "issue certificates", Why: s.why, Exclusive: s.exclusive}
+	return plan.About{Kind: "certs", Host: s.ID, Title: "issue certificates", Why: s.why, Exclusive: s.exclusive,
+		Disturbance: plan.Disturbance{Restarts: s.restarts}}
 }
 
 func (s Issue) Need(c model.Cluster) error {
@@ -56,6 +58,7 @@ func (s Issue) Need(c model.Cluster) error {
 func (s Issue) Effect(c *model.Cluster) {
 	c.Edit(s.ID, func(h *model.Host) {
 		h.Certs = s.Want.Certs
+		h.RenewalRestarts = model.ComponentSet{}
 		if precond.ShowsOther(h) {
 			h.ServesName = model.Is(true)
 		}

@@ -12,7 +12,6 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/clone"
-	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -67,16 +66,9 @@ func startupReaders(e remote.Env, h *goal.Host) map[string][]string {
 
 	for _, c := range inventory.Clients {
 		unit := e.Inventory().Components[c]
-		if unit.IsPod() {
-			continue
-		}
-
-		reloadsServing := c != model.Kubelet || component.KubeletRereads(e.Goal.Base.Spec.Kubernetes.Version)
-		for _, cred := range unit.Credentials {
-			if cred.InKubeconfig || !reloadsServing {
-				readers[cred.Path] = lists.Add(readers[cred.Path], unit.Name)
-				readers[cred.Key] = lists.Add(readers[cred.Key], unit.Name)
-			}
+		for _, cred := range h.StartupCredentials(c, unit) {
+			readers[cred.Path] = lists.Add(readers[cred.Path], unit.Name)
+			readers[cred.Key] = lists.Add(readers[cred.Key], unit.Name)
 		}
 	}
 	return readers

@@ -34,9 +34,9 @@ func Rule(have *model.Host, at precond.Host, c model.Cluster) (out []plan.Step) 
 		exclusive = "restart of the control plane"
 	}
 	if !model.Same(have.Certs, at.Want.Certs) {
-		out = append(out, Issue{at, have.Certs.Why(), exclusive})
+		out = append(out, Issue{at, have.Certs.Why(), exclusive, have.RenewalRestarts})
 	} else if precond.ShowsOther(have) {
-		out = append(out, Issue{at, "its API server presents an older one", exclusive})
+		out = append(out, Issue{at, "its API server presents an older one", exclusive, have.RenewalRestarts})
 	}
 	return out
 }

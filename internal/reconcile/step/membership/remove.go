@@ -21,10 +21,13 @@ import (
 type RemoveMember struct {
 	precond.Host
 	Reason string
+	// Dedicated marks a healthy member outside the control plane nodes, where no earlier step of the removal has stopped an API server.
+	Dedicated bool
 }
 
 func (s RemoveMember) About() plan.About {
-	return plan.About{Kind: "remove-member", Host: s.ID, Title: "remove from etcd", Why: s.Reason, Exclusive: Exclusive}
+	return plan.About{Kind: "remove-member", Host: s.ID, Title: "remove from etcd", Why: s.Reason, Exclusive: Exclusive,
+		Disturbance: plan.Disturbance{StopsEtcd: s.Dedicated}}
 }
 
 func (s RemoveMember) Need(c model.Cluster) error {

@@ -22,7 +22,7 @@ var servers = []model.Component{model.ControllerManager, model.Scheduler, model.
 func demotion(h *model.Host, at precond.Host, keepKeys bool) (steps []plan.Step) {
 	leaving := precond.On(at.ID, &model.Host{})
 	if needsStop(h) {
-		steps = append(steps, StopControlPlane{at})
+		steps = append(steps, StopControlPlane{Host: at, restartsKubelet: usesOwnServer(h)})
 	}
 	if h.DemotionBegun && !h.Etcd.Member.Is(model.NoMember) {
 		steps = append(steps, membership.RemoveMember{Host: leaving, Reason: whyDemoted})
@@ -39,18 +39,22 @@ func needsStop(h *model.Host) bool {
 func usesOwnServer(h *model.Host) bool { return h.Via.Is(model.Route{Kind: model.OwnServer}) }
 
 // StopControlPlane stops the API server, controller manager and scheduler of a node that stays as a worker.
-type StopControlPlane struct{ precond.Host }
+type StopControlPlane struct {
+	precond.Host
+	restartsKubelet bool
+}
 
 // About implements plan.Step.
 func (s StopControlPlane) About() plan.About {
-	return plan.About{Kind: "begin-demotion", Host: s.ID, Title: "stop its control plane",
+	disturbs := plan.Disturbance{Restarts: model.ComponentSet{model.Kubelet: s.restartsKubelet}}
+	return plan.About{Kind: "begin-demotion", Host: s.ID, Title: "stop its control plane", Disturbance: disturbs,
 		Why: whyDemoted + "; a kubelet or kube-proxy unit that uses the local API server restarts with the endpoint"}
 }
 
 // Need implements plan.Step.
 func (s StopControlPlane) Need(c model.Cluster) error {
 	h := c.At(s.ID)
-	if err := Stop(s).Need(c); err != nil {
+	if err := (Stop{s.Host}).Need(c); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(c.Serving(), func(id model.HostID) bool { return c.At(id).Roles.Has(model.ControlPlane) }) {

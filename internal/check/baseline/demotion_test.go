@@ -1,0 +1,48 @@
+package baseline
+
+import (
+	"context"
+	"testing"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/testenv"
+)
+
+func TestDaemonsDuringADemotion(t *testing.T) {
+	const (
+		selector = `"nodeSelector": {"node-role.kubernetes.io/control-plane": ""}`
+		masters  = `{"matchExpressions": [{"key": "node-role.kubernetes.io/master", "operator": "Exists"}]}`
+		workers  = `{"matchExpressions": [{"key": "node-role.kubernetes.io/master", "operator": "DoesNotExist"}]}`
+	)
+	affinity := func(terms string) string {
+		return `"affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [` + terms + `]}}}`
+	}
+
+	for name, tc := range map[string]struct {
+		spec  string
+		fails int
+		lost  bool
+	}{
+		"a selector":             {spec: selector, fails: onA},
+		"an affinity":            {spec: affinity(masters), fails: onA},
+		"it runs everywhere":     {fails: onA, lost: true},
+		"it runs on workers too": {spec: affinity(masters + "," + workers), fails: onA, lost: true},
+		"it fails elsewhere":     {spec: selector, fails: onB, lost: true},
+	} {
+		c := newFakeCluster("DaemonSet")
+		demoted := []model.HostID{"a"}
+		list := func(context.Context, string, map[string]string) ([]byte, error) {
+			return []byte(`{"items": [{"metadata": {"uid": "owner"}, "spec": {"template": {"spec": {` + tc.spec + `}}}}]}`), nil
+		}
+		read := func(events ...event) cluster {
+			now := c.after(events)
+			testenv.Check(t, now.omitControlPlaneDaemons(t.Context(), list, demoted))
+			return now
+		}
+
+		before := noteWorkloads(read(), demoted)
+		if lost := before.lost(t.Context(), c.get, read(unready(tc.fails)), demoted); (len(lost) > 0) != tc.lost {
+			t.Errorf("%s: got %v", name, lost)
+		}
+	}
+}
