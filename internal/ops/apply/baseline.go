@@ -46,7 +46,9 @@ func (c *Change) repairs() bool {
 
 func (c *Change) renewsExpired() bool {
 	now := time.Now()
-	expired := func(e observe.Expiry) bool { return e.Kind == observe.ManagedExpiry && now.After(e.NotAfter) }
+	expired := func(e observe.Expiry) bool {
+		return e.Kind == observe.ManagedExpiry && e.RenewedByApply() && now.After(e.NotAfter)
+	}
 
 	var renewed []model.HostID
 	before := c.plan.Have

@@ -44,6 +44,9 @@ const (
 	renewByExtending
 )
 
+// RenewedByApply reports whether apply would replace the certificate now.
+func (e Expiry) RenewedByApply() bool { return e.renewal == renewByApply }
+
 // ExpiryKind is what a certificate is for. Its values are part of the JSON output, and must not change.
 type ExpiryKind string
 

@@ -38,10 +38,9 @@ func restartsForCerts(h *model.Host, want *goal.Host, keys Keyring, f inspect.Fa
 	}
 }
 
-// renewalRestarts computes model.Host.RenewalRestarts. Once an adopted certificate has expired, the renewal is a repair and does not wait.
+// renewalRestarts computes model.Host.RenewalRestarts. A renewal that replaces an expired certificate is a repair, and does not wait.
 func renewalRestarts(want *goal.Host, keys Keyring, f inspect.Facts, now time.Time) (units model.ComponentSet) {
-	expired := slices.ContainsFunc(want.Certs, func(c pki.Cert) bool { return c.OnlyEnd && hasExpired(f.Files[c.Path], now) })
-	if keys.Shared == nil || expired || hasExpired(f.KubeletEmbedded, now) {
+	if keys.Shared == nil || replacesExpired(want, keys, f, now) {
 		return units
 	}
 
@@ -64,9 +63,15 @@ func renewalRestarts(want *goal.Host, keys Keyring, f inspect.Facts, now time.Ti
 	return units
 }
 
-func hasExpired(text []byte, now time.Time) bool {
-	cert, err := pki.First(text)
-	return err == nil && now.After(cert.NotAfter)
+// replacesExpired reports whether a host has an adopted certificate that has expired, and that quorate can renew.
+func replacesExpired(want *goal.Host, keys Keyring, f inspect.Facts, now time.Time) bool {
+	needsRepair := func(text []byte, issuer pki.CA) bool {
+		cert, err := pki.Inspect(text, keys.ca(issuer, f))
+		return err == nil && cert.IssuedByUs && now.After(cert.NotAfter)
+	}
+
+	return needsRepair(f.KubeletEmbedded, pki.KubernetesCA) ||
+		slices.ContainsFunc(want.Certs, func(c pki.Cert) bool { return c.OnlyEnd && needsRepair(f.Files[c.Path], c.Issuer) })
 }
 
 // awaitsRestart keeps the certificate that an API server presents from counting as wrong while only its restart can change it.

@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"crypto/x509"
 	"fmt"
 	"strings"
 	"testing"
@@ -114,14 +115,17 @@ func TestCertificateInKubeletConf(t *testing.T) {
 }
 
 func TestRenewalRestartsOnlyRunningUnitsThatDoNotReload(t *testing.T) {
-	const path = "/srv/scheduler.pem"
+	const path, other = "/srv/scheduler.pem", "/srv/other.pem"
 	shared := pkitest.Keys(t)
 	now := time.Now()
 	text, _ := pkitest.Issue(t, shared, pki.Cert{Issuer: pki.KubernetesCA, CommonName: "system:kube-scheduler"}, now)
 	due := pkitest.Parse(t, text).NotAfter.Add(-time.Hour)
+	expiredOwn, _ := pkitest.Issue(t, shared, pki.Cert{Issuer: pki.KubernetesCA, CommonName: "other"}, now.Add(-2*time.Hour))
+	expiredForeign := pkitest.SelfSigned(t, &x509.Certificate{NotAfter: now}, pkitest.NewKey(t))
 
 	for name, tc := range map[string]struct {
 		at                        time.Time
+		other                     []byte
 		serving, stopped, restart bool
 	}{
 		"due":                   {at: due, restart: true},
@@ -129,9 +133,12 @@ func TestRenewalRestartsOnlyRunningUnitsThatDoNotReload(t *testing.T) {
 		"not due":               {at: now},
 		"a serving certificate": {at: due, serving: true},
 		"a stopped unit":        {at: due, stopped: true},
+
+		"another has expired":                        {at: due, other: expiredOwn},
+		"another has expired, but cannot be renewed": {at: due, other: expiredForeign, restart: true},
 	} {
-		want := &goal.Host{Certs: []pki.Cert{{Path: path, Issuer: pki.AnyCA, OnlyEnd: true}}}
-		f := inspect.Facts{Files: map[string][]byte{path: text}}
+		want := &goal.Host{Certs: []pki.Cert{{Path: path, Issuer: pki.AnyCA, OnlyEnd: true}, {Path: other, Issuer: pki.AnyCA, OnlyEnd: true}}}
+		f := inspect.Facts{Files: map[string][]byte{path: text, other: tc.other}}
 		f.Services = map[model.Component]service.State{model.Scheduler: {Up: !tc.stopped}}
 		f.Inventory.Components[model.Scheduler].Credentials = []inventory.Credential{{Path: path, InKubeconfig: !tc.serving}}
 
