@@ -183,7 +183,8 @@ func (c *Change) disrupts(s plan.Step, ob *observe.Observation) bool {
 	id := s.About().Host
 	planned := c.Seen.Have.Hosts[id]
 	isNew := planned.Up() && c.Seen.Facts[id].Marker == "" && !planned.Origin.Found()
-	cannotWait := s.About().Irreversible && c.abandonsPods(id)
+	cleansUp := s.About().Irreversible || s.About().StopsEtcd // a member is removed just before its host's cleanup
+	cannotWait := cleansUp && c.abandonsPods(id)
 	isRepair := !s.About().Drains && c.rejoins(id, ob)
 	return !isNew && !cannotWait && !isRepair && ob.Have.Hosts[id].Up() && plan.Disrupts(s, ob.Have)
 }

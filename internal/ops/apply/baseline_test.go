@@ -157,6 +157,10 @@ func TestCleanupOfAnUndrainedNodeDoesNotWait(t *testing.T) {
 			t.Errorf("%s: want waiting: %t", id, waits)
 		}
 	}
+
+	if c.disrupts(membership.RemoveMember{Host: precond.On("cp5", &model.Host{}), Healthy: true}, c.Seen) {
+		t.Error("the removal of cp5's member holds up its cleanup")
+	}
 }
 
 func TestFullEtcdIsRepairedDespiteAStoredBaseline(t *testing.T) {
@@ -210,12 +214,11 @@ func TestDemotionDestroysNothingBeforeTheComparison(t *testing.T) {
 	}
 }
 
-func TestRemovalOfADedicatedMemberIsComparedUnlessItIsARepair(t *testing.T) {
+func TestRemovalOfAMemberIsComparedUnlessItIsARepair(t *testing.T) {
 	for _, healthy := range []bool{true, false} {
 		c := removal(t)
 		c.Seen.Have.Edit("cp4", func(h *model.Host) {
 			h.Components[model.APIServer] = model.ComponentState{Disk: model.Is(""), Running: model.Is("")}
-			h.Keys = model.Is(model.PublicKeys)
 			h.Etcd.Healthy = model.Is(healthy)
 		})
 
@@ -223,7 +226,7 @@ func TestRemovalOfADedicatedMemberIsComparedUnlessItIsARepair(t *testing.T) {
 		for _, s := range nodes.LeaveRule(c.Seen.Have, c.Seen.Goal.Want) {
 			compared[s.About().Key()] = c.disrupts(s, c.Seen)
 		}
-		if compared["remove-member@cp4"] != healthy || compared["remove-member@cp5"] {
+		if compared["remove-member@cp4"] != healthy || !compared["remove-member@cp5"] {
 			t.Errorf("healthy: %t, got %v", healthy, compared)
 		}
 	}

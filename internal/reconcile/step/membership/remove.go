@@ -21,13 +21,13 @@ import (
 type RemoveMember struct {
 	precond.Host
 	Reason string
-	// Dedicated marks a healthy member outside the control plane nodes, where no earlier step of the removal has stopped an API server.
-	Dedicated bool
+	// Healthy marks a working member that leaves for good. The removal of any other is a repair, or part of an address change.
+	Healthy bool
 }
 
 func (s RemoveMember) About() plan.About {
 	return plan.About{Kind: "remove-member", Host: s.ID, Title: "remove from etcd", Why: s.Reason, Exclusive: Exclusive,
-		Disturbance: plan.Disturbance{StopsEtcd: s.Dedicated}}
+		Disturbance: plan.Disturbance{StopsEtcd: s.Healthy}}
 }
 
 func (s RemoveMember) Need(c model.Cluster) error {

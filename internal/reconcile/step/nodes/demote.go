@@ -25,7 +25,7 @@ func demotion(h *model.Host, at precond.Host, keepKeys bool) (steps []plan.Step)
 		steps = append(steps, StopControlPlane{Host: at, restartsKubelet: usesOwnServer(h)})
 	}
 	if h.DemotionBegun && !h.Etcd.Member.Is(model.NoMember) {
-		steps = append(steps, membership.RemoveMember{Host: leaving, Reason: whyDemoted})
+		steps = append(steps, membership.RemoveMember{Host: leaving, Reason: whyDemoted, Healthy: h.Etcd.Healthy.Is(true)})
 	}
 	return append(steps, RemoveControlPlane{Clean{Host: leaving, Keep: keepKeys}})
 }

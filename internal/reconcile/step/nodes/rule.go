@@ -44,8 +44,7 @@ func LeaveRule(have, want model.Cluster) (out []plan.Step) {
 		}
 		// Propose these even if the facts are unknown, since etcd and the API may come back.
 		if !h.Etcd.Member.Is(model.NoMember) {
-			dedicated := h.Etcd.Healthy.Is(true) && hasOnlyEtcd(&h)
-			out = append(out, membership.RemoveMember{Host: at, Reason: whyLeaving, Dedicated: dedicated})
+			out = append(out, membership.RemoveMember{Host: at, Reason: whyLeaving, Healthy: h.Etcd.Healthy.Is(true)})
 		}
 		if !h.Node.Registered.Is(false) {
 			out = append(out, DeleteNode{at, h.Node.Drained.Is(true) || !h.Node.Registered.Known()})
@@ -65,9 +64,4 @@ func Serves(h *model.Host) bool {
 		}
 	}
 	return false
-}
-
-// hasOnlyEtcd reports whether a host is no control plane node. Its keys still show that once its static pods have been stopped.
-func hasOnlyEtcd(h *model.Host) bool {
-	return h.Components[model.APIServer].Disk.Is("") && !precond.HoldsKeys(*h)
 }
