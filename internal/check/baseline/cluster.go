@@ -31,8 +31,11 @@ type cluster struct {
 }
 
 type node struct {
-	Metadata struct{ Name model.HostID }
-	Status   struct {
+	Metadata struct {
+		Name   model.HostID
+		Labels map[string]string
+	}
+	Status struct {
 		Conditions []condition
 		NodeInfo   struct{ BootID string }
 	}

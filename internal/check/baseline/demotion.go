@@ -2,10 +2,14 @@ package baseline
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
@@ -20,39 +24,24 @@ func (c cluster) omitControlPlaneDaemons(ctx context.Context, get kubeapi.Getter
 
 	sets, err := kubeapi.List[appsv1.DaemonSet](ctx, get, "/apis/apps/v1/daemonsets", nil, nil)
 	if err != nil {
-		return err
+		return fmt.Errorf("list DaemonSets: %w", err)
 	}
 
 	for _, set := range sets {
-		if selectsControlPlane(set.Spec.Template.Spec) {
-			c.pods[set.UID] = slices.DeleteFunc(c.pods[set.UID], func(p pod) bool { return slices.Contains(demoted, p.Node) })
-		}
+		c.pods[set.UID] = slices.DeleteFunc(c.pods[set.UID], func(p pod) bool {
+			return slices.Contains(demoted, p.Node) && !selectsAsWorker(set.Spec.Template.Spec, c.nodes[p.Node])
+		})
 	}
 	return nil
 }
 
-// selectsControlPlane reports whether a pod runs only on nodes with a label of the control plane.
-func selectsControlPlane(spec corev1.PodSpec) bool {
-	for label := range spec.NodeSelector {
-		if isControlPlaneLabel(label) {
-			return true
-		}
+// selectsAsWorker reports whether a pod would still select a node after its demotion.
+func selectsAsWorker(spec corev1.PodSpec, n node) bool {
+	worker := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: string(n.Metadata.Name), Labels: maps.Clone(n.Metadata.Labels)}}
+	for _, label := range kubeapi.ControlPlaneLabels {
+		delete(worker.Labels, label)
 	}
 
-	if spec.Affinity == nil || spec.Affinity.NodeAffinity == nil {
-		return false
-	}
-	required := spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
-	return required != nil && !slices.ContainsFunc(required.NodeSelectorTerms, admitsWorkers)
-}
-
-func admitsWorkers(term corev1.NodeSelectorTerm) bool {
-	return !slices.ContainsFunc(term.MatchExpressions, func(r corev1.NodeSelectorRequirement) bool {
-		needsLabel := r.Operator == corev1.NodeSelectorOpExists || r.Operator == corev1.NodeSelectorOpIn
-		return needsLabel && isControlPlaneLabel(r.Key)
-	})
-}
-
-func isControlPlaneLabel(label string) bool {
-	return label == kubeapi.ControlPlaneLabel || label == kubeapi.MasterLabel
+	matches, _ := nodeaffinity.GetRequiredNodeAffinity(&corev1.Pod{Spec: spec}).Match(&worker) // an invalid term matches no node
+	return matches
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -27,9 +28,14 @@ func TestDaemonsDuringADemotion(t *testing.T) {
 		"an affinity":            {spec: affinity(masters), fails: onA},
 		"it runs everywhere":     {fails: onA, lost: true},
 		"it runs on workers too": {spec: affinity(masters + "," + workers), fails: onA, lost: true},
+		"another label":          {spec: `"nodeSelector": {"disk": "ssd"}`, fails: onA, lost: true},
 		"it fails elsewhere":     {spec: selector, fails: onB, lost: true},
 	} {
 		c := newFakeCluster("DaemonSet")
+		a := c.nodes["a"]
+		a.Metadata.Labels = map[string]string{kubeapi.ControlPlaneLabel: "", kubeapi.MasterLabel: "", "disk": "ssd"}
+		c.nodes["a"] = a
+
 		demoted := []model.HostID{"a"}
 		list := func(context.Context, string, map[string]string) ([]byte, error) {
 			return []byte(`{"items": [{"metadata": {"uid": "owner"}, "spec": {"template": {"spec": {` + tc.spec + `}}}}]}`), nil
@@ -40,9 +46,16 @@ func TestDaemonsDuringADemotion(t *testing.T) {
 			return now
 		}
 
-		before := noteWorkloads(read(), demoted)
-		if lost := before.lost(t.Context(), c.get, read(unready(tc.fails)), demoted); (len(lost) > 0) != tc.lost {
-			t.Errorf("%s: got %v", name, lost)
+		baselines := map[string]workloads{
+			"DaemonSets were listed before":         noteWorkloads(read(), demoted),
+			"DaemonSets could not be listed before": noteWorkloads(c.after(nil), demoted),
+		}
+		now := read(unready(tc.fails))
+
+		for how, before := range baselines {
+			if lost := before.lost(t.Context(), c.get, now, demoted); (len(lost) > 0) != tc.lost {
+				t.Errorf("%s, %s: got %v", name, how, lost)
+			}
 		}
 	}
 }

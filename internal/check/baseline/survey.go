@@ -87,7 +87,10 @@ func (c *Checker) survey(ctx context.Context, ob *observe.Observation, b *Baseli
 
 	if s.err == nil {
 		demoted := lists.Where(ob.Have.IDs(), func(id model.HostID) bool { return ob.Have.Hosts[id].BecomesWorker })
-		s.err = s.cluster.omitControlPlaneDaemons(ctx, s.api.Raw, demoted)
+		err := s.cluster.omitControlPlaneDaemons(ctx, s.api.Raw, demoted)
+		if !before { // the comparison omits them too, so a baseline that has them is better than one without any pods
+			s.err = err
+		}
 	}
 	s.cluster.leaving = b.Leaving
 	s.probes = append(s.probes, probe{name: "nodes", results: s.cluster.conditions(lists.Without(b.Changed, s.cluster.leaving))})

@@ -8,9 +8,15 @@ import (
 	"k8s.io/client-go/util/retry"
 )
 
+// ControlPlaneLabels are those that a node loses when it becomes a worker.
+var ControlPlaneLabels = []string{ControlPlaneLabel, MasterLabel, corev1.LabelNodeExcludeBalancers}
+
 // MakeWorker removes the labels and taints of a control plane node, and uncordons it.
 func (c *Client) MakeWorker(ctx context.Context, node string) error {
-	labels := map[string]any{ControlPlaneLabel: nil, MasterLabel: nil, corev1.LabelNodeExcludeBalancers: nil}
+	labels := map[string]any{}
+	for _, label := range ControlPlaneLabels {
+		labels[label] = nil
+	}
 
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		var n corev1.Node

@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/reconcile/step/timer"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 //go:embed demote.sh
@@ -59,8 +60,7 @@ func checkDemotion(ctx context.Context, e remote.Env) error {
 
 // leaveOwnServer points the kubeconfigs of a unit to the endpoint, if they have the host's own API server.
 func leaveOwnServer(ctx context.Context, e remote.Env, c model.Component) error {
-	paths := e.Inventory().Components[c].Paths(func(f inventory.File) bool { return f.Kubeconfig != nil })
-	bootstrap := e.Inventory().Components[c].Paths(func(f inventory.File) bool { return f.Bootstrap }) // these need no restart
+	paths := e.Inventory().Components[c].Paths(isKubeconfig)
 	found, _, err := remote.Gather(ctx, e.Host, paths)
 	if err != nil {
 		return err
@@ -87,12 +87,24 @@ func leaveOwnServer(ctx context.Context, e remote.Env, c model.Component) error 
 		files = append(files, f)
 	}
 
-	onlyBootstrap := !slices.ContainsFunc(files, func(f host.File) bool { return !slices.Contains(bootstrap, f.Path) })
-	hasOther := len(paths) > len(bootstrap) // both flags may name one file
-	if len(files) > 0 && onlyBootstrap && hasOther {
-		return remote.Write(ctx, e, files)
+	inUse := kubeconfigsInUse(e.Inventory().Components[c])
+	if slices.ContainsFunc(files, func(f host.File) bool { return slices.Contains(inUse, f.Path) }) {
+		return remote.Exchange(ctx, e, files, []string{e.Goal.Layout.Service(c)})
 	}
-	return remote.Exchange(ctx, e, files, []string{e.Goal.Layout.Service(c)})
+	return remote.Write(ctx, e, files)
+}
+
+func isKubeconfig(f inventory.File) bool { return f.Kubeconfig != nil }
+
+// kubeconfigsInUse leaves out a bootstrap kubeconfig, which needs no restart, unless both flags name that file.
+func kubeconfigsInUse(unit inventory.Service) []string {
+	all := unit.Paths(isKubeconfig)
+	bootstrap := unit.Paths(func(f inventory.File) bool { return f.Bootstrap })
+
+	if others := lists.Without(all, bootstrap); len(others) > 0 {
+		return others
+	}
+	return all
 }
 
 // serverURL reads an address as clients do, which use HTTP if it has no scheme. The result is empty if the address is invalid.

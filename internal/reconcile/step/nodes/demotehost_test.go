@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -71,6 +72,17 @@ func TestDemotionRefusesClientsOfTheInsecurePort(t *testing.T) {
 
 		err := leaveOwnServer(t.Context(), demotionEnv(readOnly{hosttest.New("cp2")}, inv), model.Kubelet)
 		testenv.Contains(t, fmt.Sprint(err), "has the insecure port "+server)
+	}
+}
+
+func TestKubeconfigsInUse(t *testing.T) {
+	regular := inventory.File{Path: "/kubelet.conf", Kubeconfig: []byte("{}")}
+	bootstrap := inventory.File{Path: "/bootstrap.conf", Kubeconfig: []byte("{}"), Bootstrap: true}
+
+	for want, files := range map[string][]inventory.File{regular.Path: {bootstrap, regular}, bootstrap.Path: {bootstrap}} {
+		if got := kubeconfigsInUse(inventory.Service{Files: files}); !slices.Equal(got, []string{want}) {
+			t.Errorf("got %v, want %s", got, want)
+		}
 	}
 }
 
