@@ -69,3 +69,13 @@ func TestPackagesBusy(t *testing.T) {
 		t.Errorf("held: %v: %s", err, output)
 	}
 }
+
+func TestInstallationStopsOnlyTheUnitsOfItsPackages(t *testing.T) {
+	const ownHAProxy = `systemctl() { case $1 in is-active) [ "$3" = haproxy ] ;; *) echo "$*" ;; esac; }
+set -- "nginx-light haproxy" "nginx haproxy" sh
+`
+	got, err := shell(t, "exit 0", ownHAProxy+installScript)
+	if want := "disable --now nginx\n1 calls"; err != nil || got != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}
