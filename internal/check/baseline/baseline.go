@@ -154,10 +154,14 @@ func (c *Checker) note(b *Baseline, now survey) {
 
 func (c *Checker) warnOnce(problems ...Problem) {
 	for _, p := range problems {
-		if !slices.Contains(c.said, p.Name) {
-			c.said = append(c.said, p.Name)
-			c.Engine.Say("warning: before this stage, and so not waited for after it: %s", p)
-		}
+		c.sayOnce(p.Name, "warning: before this stage, and so not waited for after it: %s", p)
+	}
+}
+
+func (c *Checker) sayOnce(name, format string, args ...any) {
+	if !slices.Contains(c.said, name) {
+		c.said = append(c.said, name)
+		c.Engine.Say(format, args...)
 	}
 }
 

@@ -2,7 +2,6 @@ package baseline
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -13,26 +12,33 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // omitControlPlaneDaemons leaves out the pods that go away when a demotion removes the node's labels. They may need the local control
-// plane, which stops earlier. Only their DaemonSet has the node affinity that shows this.
+// plane, which stops earlier. Only their DaemonSet has the node affinity that shows this, so if DaemonSets cannot be listed, it leaves
+// out all their pods on those nodes, and returns the error.
 func (c cluster) omitControlPlaneDaemons(ctx context.Context, get kubeapi.Getter, demoted []model.HostID) error {
 	if len(demoted) == 0 {
 		return nil
 	}
 
 	sets, err := kubeapi.List[appsv1.DaemonSet](ctx, get, "/apis/apps/v1/daemonsets", nil, nil)
-	if err != nil {
-		return fmt.Errorf("list DaemonSets: %w", err)
+	goesAway := func(p pod) bool {
+		if p.Owner.Kind != "DaemonSet" || !slices.Contains(demoted, p.Node) {
+			return false
+		}
+		set, listed := lists.Find(sets, func(set appsv1.DaemonSet) bool { return set.UID == p.Owner.UID })
+		if !listed {
+			return err != nil
+		}
+		return !selectsAsWorker(set.Spec.Template.Spec, c.nodes[p.Node])
 	}
 
-	for _, set := range sets {
-		c.pods[set.UID] = slices.DeleteFunc(c.pods[set.UID], func(p pod) bool {
-			return slices.Contains(demoted, p.Node) && !selectsAsWorker(set.Spec.Template.Spec, c.nodes[p.Node])
-		})
+	for owner, pods := range c.pods {
+		c.pods[owner] = slices.DeleteFunc(pods, goesAway)
 	}
-	return nil
+	return err
 }
 
 // selectsAsWorker reports whether a pod would still select a node after its demotion.

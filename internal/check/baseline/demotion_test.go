@@ -46,16 +46,22 @@ func TestDaemonsDuringADemotion(t *testing.T) {
 			return now
 		}
 
-		baselines := map[string]workloads{
-			"DaemonSets were listed before":         noteWorkloads(read(), demoted),
-			"DaemonSets could not be listed before": noteWorkloads(c.after(nil), demoted),
+		before := noteWorkloads(read(), demoted)
+		if lost := before.lost(t.Context(), c.get, read(unready(tc.fails)), demoted); (len(lost) > 0) != tc.lost {
+			t.Errorf("%s: got %v", name, lost)
 		}
-		now := read(unready(tc.fails))
+	}
+}
 
-		for how, before := range baselines {
-			if lost := before.lost(t.Context(), c.get, now, demoted); (len(lost) > 0) != tc.lost {
-				t.Errorf("%s, %s: got %v", name, how, lost)
-			}
+func TestFailedListOfDaemonSetsOmitsOnlyTheirPodsOnTheDemotedNode(t *testing.T) {
+	list := func(context.Context, string, map[string]string) ([]byte, error) { return nil, context.DeadlineExceeded }
+
+	for kind, want := range map[string]int{"DaemonSet": 2, "StatefulSet": 3} {
+		now := newFakeCluster(kind).after(nil)
+		err := now.omitControlPlaneDaemons(t.Context(), list, []model.HostID{"a"})
+
+		if got := len(now.pods["owner"]); err == nil || got != want {
+			t.Errorf("%s: %d pods are compared, want %d; error: %v", kind, got, want, err)
 		}
 	}
 }

@@ -87,9 +87,9 @@ func (c *Checker) survey(ctx context.Context, ob *observe.Observation, b *Baseli
 
 	if s.err == nil {
 		demoted := lists.Where(ob.Have.IDs(), func(id model.HostID) bool { return ob.Have.Hosts[id].BecomesWorker })
-		err := s.cluster.omitControlPlaneDaemons(ctx, s.api.Raw, demoted)
-		if !before { // the comparison omits them too, so a baseline that has them is better than one without any pods
-			s.err = err
+		if err := s.cluster.omitControlPlaneDaemons(ctx, s.api.Raw, demoted); err != nil && ctx.Err() == nil {
+			c.sayOnce("daemonsets", "warning: %s: could not list DaemonSets, so their pods there are not compared: %v",
+				model.Join(demoted, ", "), err)
 		}
 	}
 	s.cluster.leaving = b.Leaving

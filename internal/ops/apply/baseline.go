@@ -47,7 +47,7 @@ func (c *Change) repairs() bool {
 func (c *Change) renewsExpired() bool {
 	now := time.Now()
 	expired := func(e observe.Expiry) bool {
-		return e.Kind == observe.ManagedExpiry && e.RenewedByApply() && now.After(e.NotAfter)
+		return e.Kind == observe.ManagedExpiry && !e.Foreign && now.After(e.NotAfter)
 	}
 
 	var renewed []model.HostID

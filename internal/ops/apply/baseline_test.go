@@ -221,12 +221,17 @@ func TestRemovalOfAMemberIsComparedUnlessItIsARepair(t *testing.T) {
 			h.Components[model.APIServer] = model.ComponentState{Disk: model.Is(""), Running: model.Is("")}
 			h.Etcd.Healthy = model.Is(healthy)
 		})
+		c.Seen.Have.Edit("cp3", func(h *model.Host) {
+			h.BecomesWorker = true
+			h.DemotionBegun = true
+			h.Etcd.Healthy = model.Is(healthy)
+		})
 
 		compared := map[string]bool{}
 		for _, s := range nodes.LeaveRule(c.Seen.Have, c.Seen.Goal.Want) {
 			compared[s.About().Key()] = c.disrupts(s, c.Seen)
 		}
-		if compared["remove-member@cp4"] != healthy || !compared["remove-member@cp5"] {
+		if compared["remove-member@cp3"] != healthy || compared["remove-member@cp4"] != healthy || !compared["remove-member@cp5"] {
 			t.Errorf("healthy: %t, got %v", healthy, compared)
 		}
 	}

@@ -31,6 +31,7 @@ type Expiry struct {
 	What     string // the certificate, as the subject of a sentence
 	Fix      string // how to renew it
 	Soon     bool   // it needs attention, or has expired
+	Foreign  bool   // apply checks it, but cannot renew it, because none of the cluster's CAs has signed it
 
 	renewal renewal
 }
@@ -43,9 +44,6 @@ const (
 	renewByApply
 	renewByExtending
 )
-
-// RenewedByApply reports whether apply would replace the certificate now.
-func (e Expiry) RenewedByApply() bool { return e.renewal == renewByApply }
 
 // ExpiryKind is what a certificate is for. Its values are part of the JSON output, and must not change.
 type ExpiryKind string
@@ -161,7 +159,8 @@ func (h *hostExpiries) managed() {
 		case err != nil:
 			e.Fix = "run `quorate apply`"
 			e.renewal = renewByApply
-		case want.OnlyEnd && !is.IssuedByUs:
+		case want.OnlyEnd && !is.IssuedByUs && !h.hasReplacedCA(text):
+			e.Foreign = true
 			e.Fix = "have its issuer renew it: it was not signed by one of the cluster's CAs, so quorate cannot"
 		case h.Have.MissingKeys.CA && want.Issuer != pki.EtcdCA:
 			e.Fix = "have your CA renew it, or let quorate apply do so: " + h.Have.MissingKeys.Why.Error()
@@ -173,6 +172,11 @@ func (h *hostExpiries) managed() {
 		}
 		h.leaf(e, c, h.lifetime())
 	}
+}
+
+// hasReplacedCA reports whether a certificate is from a CA that a rotation has replaced, as on a host that missed it.
+func (h *hostExpiries) hasReplacedCA(cert []byte) bool {
+	return h.Shared != nil && h.Shared.Replaced(cert)
 }
 
 func (h *hostExpiries) kubelet() {

@@ -55,7 +55,7 @@ func (o *Observation) expiring(now time.Time) (risks []Risk) {
 	for g, all := range groups.All() {
 		e := all[0]
 		r := Risk{Kind: e.Kind, Expired: now.After(e.NotAfter), Finding: finding.Finding{Host: string(g.host), Check: "certificates",
-			Level: finding.Warning, Problem: e.What + " " + g.date, Fix: e.Fix, ByApply: e.RenewedByApply()}}
+			Level: finding.Warning, Problem: e.What + " " + g.date, Fix: e.Fix, ByApply: e.renewal == renewByApply}}
 		r.Urgent = e.Kind != UserExpiry && (r.Expired || e.Kind != ManagedExpiry && e.NotAfter.Sub(now) < urgent)
 		if e.Kind == ManagedExpiry && len(all) > 1 {
 			r.Problem = "the certificates " + strings.Join(lists.Map(all, func(e Expiry) string { return e.Name }), ", ") + " " +

@@ -67,7 +67,7 @@ func renewalRestarts(want *goal.Host, keys Keyring, f inspect.Facts, now time.Ti
 func replacesExpired(want *goal.Host, keys Keyring, f inspect.Facts, now time.Time) bool {
 	needsRepair := func(text []byte, issuer pki.CA) bool {
 		cert, err := pki.Inspect(text, keys.ca(issuer, f))
-		return err == nil && cert.IssuedByUs && now.After(cert.NotAfter)
+		return err == nil && now.After(cert.NotAfter) && (cert.IssuedByUs || keys.Shared.Replaced(text))
 	}
 
 	return needsRepair(f.KubeletEmbedded, pki.KubernetesCA) ||
