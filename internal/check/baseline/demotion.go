@@ -25,7 +25,7 @@ func (c cluster) omitControlPlaneDaemons(ctx context.Context, get kubeapi.Getter
 
 	sets, err := kubeapi.List[appsv1.DaemonSet](ctx, get, "/apis/apps/v1/daemonsets", nil, nil)
 	goesAway := func(p pod) bool {
-		if p.Owner.Kind != "DaemonSet" || !slices.Contains(demoted, p.Node) {
+		if !p.isDaemonOn(demoted) {
 			return false
 		}
 		set, listed := lists.Find(sets, func(set appsv1.DaemonSet) bool { return set.UID == p.Owner.UID })
@@ -39,6 +39,15 @@ func (c cluster) omitControlPlaneDaemons(ctx context.Context, get kubeapi.Getter
 		c.pods[owner] = slices.DeleteFunc(pods, goesAway)
 	}
 	return err
+}
+
+func (p pod) isDaemonOn(nodes []model.HostID) bool {
+	return p.Owner.Kind == "DaemonSet" && slices.Contains(nodes, p.Node)
+}
+
+// hasDaemonsOn reports whether the comparison has to wait for pods of DaemonSets on these nodes, and so must not omit them all.
+func (w workloads) hasDaemonsOn(nodes []model.HostID) bool {
+	return slices.ContainsFunc(w.OnHosts, func(p pod) bool { return p.isDaemonOn(nodes) })
 }
 
 // selectsAsWorker reports whether a pod would still select a node after its demotion.

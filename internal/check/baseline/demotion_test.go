@@ -55,11 +55,15 @@ func TestDaemonsDuringADemotion(t *testing.T) {
 
 func TestFailedListOfDaemonSetsOmitsOnlyTheirPodsOnTheDemotedNode(t *testing.T) {
 	list := func(context.Context, string, map[string]string) ([]byte, error) { return nil, context.DeadlineExceeded }
+	demoted := []model.HostID{"a"}
 
 	for kind, want := range map[string]int{"DaemonSet": 2, "StatefulSet": 3} {
 		now := newFakeCluster(kind).after(nil)
-		err := now.omitControlPlaneDaemons(t.Context(), list, []model.HostID{"a"})
+		if needsList := noteWorkloads(now, demoted).hasDaemonsOn(demoted); needsList != (kind == "DaemonSet") {
+			t.Errorf("%s: a later comparison needs the list: %t", kind, needsList)
+		}
 
+		err := now.omitControlPlaneDaemons(t.Context(), list, demoted)
 		if got := len(now.pods["owner"]); err == nil || got != want {
 			t.Errorf("%s: %d pods are compared, want %d; error: %v", kind, got, want, err)
 		}

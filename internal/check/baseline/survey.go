@@ -2,6 +2,7 @@ package baseline
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -87,7 +88,11 @@ func (c *Checker) survey(ctx context.Context, ob *observe.Observation, b *Baseli
 
 	if s.err == nil {
 		demoted := lists.Where(ob.Have.IDs(), func(id model.HostID) bool { return ob.Have.Hosts[id].BecomesWorker })
-		if err := s.cluster.omitControlPlaneDaemons(ctx, s.api.Raw, demoted); err != nil && ctx.Err() == nil {
+		switch err := s.cluster.omitControlPlaneDaemons(ctx, s.api.Raw, demoted); {
+		case err == nil:
+		case b.Workloads.hasDaemonsOn(demoted), ctx.Err() != nil:
+			s.err = fmt.Errorf("list DaemonSets: %w", err)
+		default:
 			c.sayOnce("daemonsets", "warning: %s: could not list DaemonSets, so their pods there are not compared: %v",
 				model.Join(demoted, ", "), err)
 		}

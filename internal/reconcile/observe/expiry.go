@@ -164,7 +164,7 @@ func (h *hostExpiries) managed() {
 			e.Fix = "have its issuer renew it: it was not signed by one of the cluster's CAs, so quorate cannot"
 		case h.Have.MissingKeys.CA && want.Issuer != pki.EtcdCA:
 			e.Fix = "have your CA renew it, or let quorate apply do so: " + h.Have.MissingKeys.Why.Error()
-		case !is.Due(h.now):
+		case !is.Due(h.now) && !h.hasReplacedCA(text):
 			e.Fix = "run quorate apply on or after " + is.DueAt().Add(day).UTC().Format(time.DateOnly) + ", when it is due for renewal"
 		default:
 			e.Fix = "run `quorate apply`"
