@@ -24,6 +24,9 @@ import (
 	"quorate.dev/quorate/internal/util/wait"
 )
 
+// attempts is how often a query is tried before a stage.
+const attempts = 3
+
 // Baseline is what worked before a stage. It is stored on the stage's hosts.
 type Baseline struct {
 	Hosts   []model.HostID `json:"hosts"`
@@ -91,7 +94,6 @@ func (p Problem) String() string {
 
 // Take notes what works before some hosts are disrupted. A failure is only a warning, because the change may be the repair.
 func (c *Checker) Take(ctx context.Context, ob *observe.Observation, ids []model.HostID) *Baseline {
-	const attempts = 3
 	b := c.begin(ob, ids)
 	now := c.survey(ctx, ob, b, true)
 	for n := 1; n < attempts && now.err != nil && wait.Sleep(ctx, time.Second); n++ {
@@ -99,7 +101,7 @@ func (c *Checker) Take(ctx context.Context, ob *observe.Observation, ids []model
 	}
 
 	if ctx.Err() == nil {
-		c.note(b, now)
+		c.note(ctx, ob, b, now)
 	}
 	return b
 }
@@ -123,8 +125,8 @@ func (c *Checker) TakeWithPods(ctx context.Context, ob *observe.Observation, ids
 		return nil, fmt.Errorf("stopped before the next step on %s, because the nodes and pods could not be listed: %w\n"+
 			"To continue without waiting for workloads, add --accept-loss %s", model.Join(ids, ", "), now.err, podsName)
 	}
-	c.note(b, now)
-	return b, nil
+	c.note(ctx, ob, b, now)
+	return b, ctx.Err()
 }
 
 func (c *Checker) begin(ob *observe.Observation, ids []model.HostID) *Baseline {
@@ -134,11 +136,11 @@ func (c *Checker) begin(ob *observe.Observation, ids []model.HostID) *Baseline {
 }
 
 // note adds what works to a baseline, and warns of the rest.
-func (c *Checker) note(b *Baseline, now survey) {
+func (c *Checker) note(ctx context.Context, ob *observe.Observation, b *Baseline, now survey) {
 	if now.err != nil {
 		c.warnOnce(unchecked(podsName, "", now.err))
 	} else {
-		b.Workloads = noteWorkloads(now.cluster, b.Hosts)
+		b.Workloads = noteWorkloads(now.cluster, b.Hosts, c.noteDepartures(ctx, ob, now))
 	}
 	for _, p := range now.probes {
 		if p.err != nil {
@@ -154,14 +156,10 @@ func (c *Checker) note(b *Baseline, now survey) {
 
 func (c *Checker) warnOnce(problems ...Problem) {
 	for _, p := range problems {
-		c.sayOnce(p.Name, "warning: before this stage, and so not waited for after it: %s", p)
-	}
-}
-
-func (c *Checker) sayOnce(name, format string, args ...any) {
-	if !slices.Contains(c.said, name) {
-		c.said = append(c.said, name)
-		c.Engine.Say(format, args...)
+		if !slices.Contains(c.said, p.Name) {
+			c.said = append(c.said, p.Name)
+			c.Engine.Say("warning: before this stage, and so not waited for after it: %s", p)
+		}
 	}
 }
 

@@ -4,50 +4,62 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
-// omitControlPlaneDaemons leaves out the pods that go away when a demotion removes the node's labels. They may need the local control
-// plane, which stops earlier. Only their DaemonSet has the node affinity that shows this, so if DaemonSets cannot be listed, it leaves
-// out all their pods on those nodes, and returns the error.
-func (c cluster) omitControlPlaneDaemons(ctx context.Context, get kubeapi.Getter, demoted []model.HostID) error {
+// departures has, by node, the DaemonSets whose pods go away when its demotion removes its labels. They may need the local control
+// plane, which stops earlier, so they are not compared.
+type departures map[model.HostID][]types.UID
+
+func (d departures) has(p pod) bool { return slices.Contains(d[p.Node], p.Owner.UID) }
+
+// noteDepartures only warns if DaemonSets cannot be listed. All their pods are then compared, which can stop a change, but hides no loss.
+func (c *Checker) noteDepartures(ctx context.Context, ob *observe.Observation, now survey) departures {
+	demoted := lists.Where(ob.Have.IDs(), func(id model.HostID) bool { return ob.Have.Hosts[id].BecomesWorker })
 	if len(demoted) == 0 {
 		return nil
 	}
 
-	sets, err := kubeapi.List[appsv1.DaemonSet](ctx, get, "/apis/apps/v1/daemonsets", nil, nil)
-	goesAway := func(p pod) bool {
-		if !p.isDaemonOn(demoted) {
-			return false
-		}
-		set, listed := lists.Find(sets, func(set appsv1.DaemonSet) bool { return set.UID == p.Owner.UID })
-		if !listed {
-			return err != nil
-		}
-		return !selectsAsWorker(set.Spec.Template.Spec, c.nodes[p.Node])
+	found, err := now.cluster.departures(ctx, now.api.Raw, demoted)
+	if err != nil && ctx.Err() == nil {
+		c.Engine.Say("warning: %s: could not list DaemonSets, so this stage also waits for their pods that select only control plane nodes: %v",
+			model.Join(demoted, ", "), err)
 	}
-
-	for owner, pods := range c.pods {
-		c.pods[owner] = slices.DeleteFunc(pods, goesAway)
-	}
-	return err
+	return found
 }
 
-func (p pod) isDaemonOn(nodes []model.HostID) bool {
-	return p.Owner.Kind == "DaemonSet" && slices.Contains(nodes, p.Node)
-}
+// departures lists the DaemonSets, because their pods lack the node affinity that tells.
+func (c cluster) departures(ctx context.Context, get kubeapi.Getter, demoted []model.HostID) (departures, error) {
+	const path = "/apis/apps/v1/daemonsets"
+	sets, err := kubeapi.List[appsv1.DaemonSet](ctx, get, path, nil, nil)
+	for n := 1; n < attempts && err != nil && wait.Sleep(ctx, time.Second); n++ {
+		sets, err = kubeapi.List[appsv1.DaemonSet](ctx, get, path, nil, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
 
-// hasDaemonsOn reports whether the comparison has to wait for pods of DaemonSets on these nodes, and so must not omit them all.
-func (w workloads) hasDaemonsOn(nodes []model.HostID) bool {
-	return slices.ContainsFunc(w.OnHosts, func(p pod) bool { return p.isDaemonOn(nodes) })
+	found := departures{}
+	for _, id := range demoted {
+		for _, set := range sets {
+			if !selectsAsWorker(set.Spec.Template.Spec, c.nodes[id]) {
+				found[id] = append(found[id], set.UID)
+			}
+		}
+	}
+	return found, nil
 }
 
 // selectsAsWorker reports whether a pod would still select a node after its demotion.

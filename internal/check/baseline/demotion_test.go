@@ -2,7 +2,9 @@ package baseline
 
 import (
 	"context"
+	"encoding/json"
 	"testing"
+	"testing/synctest"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
@@ -40,32 +42,45 @@ func TestDaemonsDuringADemotion(t *testing.T) {
 		list := func(context.Context, string, map[string]string) ([]byte, error) {
 			return []byte(`{"items": [{"metadata": {"uid": "owner"}, "spec": {"template": {"spec": {` + tc.spec + `}}}}]}`), nil
 		}
-		read := func(events ...event) cluster {
-			now := c.after(events)
-			testenv.Check(t, now.omitControlPlaneDaemons(t.Context(), list, demoted))
-			return now
-		}
+		healthy := c.after(nil)
+		omitted, err := healthy.departures(t.Context(), list, demoted)
+		testenv.Check(t, err)
 
-		before := noteWorkloads(read(), demoted)
-		if lost := before.lost(t.Context(), c.get, read(unready(tc.fails)), demoted); (len(lost) > 0) != tc.lost {
-			t.Errorf("%s: got %v", name, lost)
+		for _, stage := range []model.HostID{"a", "b"} {
+			before := stored(t, noteWorkloads(healthy, []model.HostID{stage}, omitted))
+			now := c.after([]event{unready(tc.fails)})
+			if lost := before.lost(t.Context(), c.get, now, []model.HostID{stage}); (len(lost) > 0) != tc.lost {
+				t.Errorf("%s, in the stage of %s: got %v", name, stage, lost)
+			}
 		}
 	}
 }
 
-func TestFailedListOfDaemonSetsOmitsOnlyTheirPodsOnTheDemotedNode(t *testing.T) {
-	list := func(context.Context, string, map[string]string) ([]byte, error) { return nil, context.DeadlineExceeded }
-	demoted := []model.HostID{"a"}
+// stored returns what a later run reads from a host.
+func stored(t *testing.T, w workloads) (read workloads) {
+	t.Helper()
+	text, err := json.Marshal(w)
+	testenv.Check(t, err)
+	testenv.Check(t, json.Unmarshal(text, &read))
+	return read
+}
 
-	for kind, want := range map[string]int{"DaemonSet": 2, "StatefulSet": 3} {
-		now := newFakeCluster(kind).after(nil)
-		if needsList := noteWorkloads(now, demoted).hasDaemonsOn(demoted); needsList != (kind == "DaemonSet") {
-			t.Errorf("%s: a later comparison needs the list: %t", kind, needsList)
-		}
+func TestFailedListOfDaemonSets(t *testing.T) {
+	for failures, recovers := range map[int]bool{attempts - 1: true, attempts: false} {
+		synctest.Test(t, func(t *testing.T) {
+			list := func(context.Context, string, map[string]string) ([]byte, error) {
+				if failures--; failures >= 0 {
+					return nil, context.DeadlineExceeded
+				}
+				return []byte(`{"items": [{"metadata": {"uid": "owner"}, "spec": {"template": {"spec": {"nodeSelector": {"a": "b"}}}}}]}`), nil
+			}
 
-		err := now.omitControlPlaneDaemons(t.Context(), list, demoted)
-		if got := len(now.pods["owner"]); err == nil || got != want {
-			t.Errorf("%s: %d pods are compared, want %d; error: %v", kind, got, want, err)
-		}
+			now := newFakeCluster("DaemonSet").after(nil)
+			omitted, err := now.departures(t.Context(), list, []model.HostID{"a"})
+			comparesAll := len(noteWorkloads(now, nil, omitted).Ready["owner"]) == 3
+			if (err == nil) != recovers || comparesAll == recovers {
+				t.Errorf("a retry succeeds: %t; all pods are compared: %t; error: %v", recovers, comparesAll, err)
+			}
+		})
 	}
 }

@@ -2,7 +2,6 @@ package baseline
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -86,17 +85,6 @@ func (c *Checker) survey(ctx context.Context, ob *observe.Observation, b *Baseli
 	host.Each(s.probes, func(i int, p probe) { s.probes[i].results, s.probes[i].err = p.try(before) })
 	wg.Wait()
 
-	if s.err == nil {
-		demoted := lists.Where(ob.Have.IDs(), func(id model.HostID) bool { return ob.Have.Hosts[id].BecomesWorker })
-		switch err := s.cluster.omitControlPlaneDaemons(ctx, s.api.Raw, demoted); {
-		case err == nil:
-		case b.Workloads.hasDaemonsOn(demoted), ctx.Err() != nil:
-			s.err = fmt.Errorf("list DaemonSets: %w", err)
-		default:
-			c.sayOnce("daemonsets", "warning: %s: could not list DaemonSets, so their pods there are not compared: %v",
-				model.Join(demoted, ", "), err)
-		}
-	}
 	s.cluster.leaving = b.Leaving
 	s.probes = append(s.probes, probe{name: "nodes", results: s.cluster.conditions(lists.Without(b.Changed, s.cluster.leaving))})
 	return s

@@ -26,17 +26,18 @@ type workloads struct {
 	Ready   map[types.UID][]types.UID `json:"ready"`   // all of them, by owner
 	OnHosts []pod                     `json:"onHosts"` // those on the stage's hosts
 	BootIDs map[model.HostID]string   `json:"bootIDs"`
+	Omitted departures                `json:"omitted,omitempty"`
 
 	awaited []types.UID // if not nil, the only owners whose pods on other hosts still matter
 }
 
-func noteWorkloads(now cluster, ids []model.HostID) workloads {
-	w := workloads{Ready: map[types.UID][]types.UID{}, BootIDs: map[model.HostID]string{}}
+func noteWorkloads(now cluster, ids []model.HostID, omitted departures) workloads {
+	w := workloads{Ready: map[types.UID][]types.UID{}, BootIDs: map[model.HostID]string{}, Omitted: omitted}
 	for _, id := range ids {
 		w.BootIDs[id] = now.nodes[id].Status.NodeInfo.BootID
 	}
-	for owner, pods := range now.pods {
-		for _, p := range lists.Where(pods, pod.works) {
+	for owner := range now.pods {
+		for _, p := range lists.Where(w.compared(now, owner), pod.works) {
 			w.Ready[owner] = append(w.Ready[owner], p.UID)
 			if slices.Contains(ids, p.Node) {
 				w.OnHosts = append(w.OnHosts, p)
@@ -44,6 +45,10 @@ func noteWorkloads(now cluster, ids []model.HostID) workloads {
 		}
 	}
 	return w
+}
+
+func (w workloads) compared(now cluster, owner types.UID) []pod {
+	return lists.Where(now.pods[owner], func(p pod) bool { return !w.Omitted.has(p) })
 }
 
 // settle is called once the stage's own hosts are back. From then on, no new loss elsewhere counts: in a large cluster, some pod is
@@ -78,7 +83,7 @@ func (w workloads) lost(ctx context.Context, get kubeapi.Getter, now cluster, ch
 
 // current returns an owner's pods. After a reboot, the API shows a pod as ready until the kubelet has reported its new container.
 func (w workloads) current(now cluster, owner types.UID, onHosts []pod) []pod {
-	return lists.Map(now.pods[owner], func(p pod) pod {
+	return lists.Map(w.compared(now, owner), func(p pod) pod {
 		rebooted := now.nodes[p.Node].Status.NodeInfo.BootID != w.BootIDs[p.Node]
 		sameContainer := slices.ContainsFunc(onHosts, func(old pod) bool { return old.UID == p.UID && old.Container == p.Container })
 		if rebooted && sameContainer {

@@ -145,7 +145,7 @@ func TestWorkloads(t *testing.T) {
 		for kind := range strings.FieldsSeq(tc.kinds) {
 			c, stage := newFakeCluster(kind), []model.HostID{"a"}
 			var stored workloads
-			testenv.Check(t, json.Unmarshal(testenv.Must(json.Marshal(noteWorkloads(c.after(tc.before), stage))), &stored))
+			testenv.Check(t, json.Unmarshal(testenv.Must(json.Marshal(noteWorkloads(c.after(tc.before), stage, nil))), &stored))
 
 			lost := new(Checker).unaccepted(stored.lost(t.Context(), c.get, c.after(tc.after), stage))
 
@@ -158,7 +158,7 @@ func TestWorkloads(t *testing.T) {
 
 func TestOnlyTheNamedLossIsAccepted(t *testing.T) {
 	c, stage := newFakeCluster("StatefulSet"), []model.HostID{"a"}
-	before := noteWorkloads(c.after(nil), stage)
+	before := noteWorkloads(c.after(nil), stage, nil)
 	lost := before.lost(t.Context(), c.get, c.after([]event{evicted}), stage)
 
 	testenv.Contains(t, LostError{Problems: lost}.Error(), "db-2 has not been replaced", "--accept-loss statefulset/shop/db")
@@ -185,7 +185,7 @@ func TestOnlyWhatWorkedCanBeLost(t *testing.T) {
 
 func TestReplicaThatWaitsForACordonedNode(t *testing.T) {
 	c, stage := newFakeCluster("StatefulSet"), []model.HostID{"a"}
-	before := noteWorkloads(c.after(nil), stage)
+	before := noteWorkloads(c.after(nil), stage, nil)
 	lost := before.lost(t.Context(), c.get, c.after([]event{replaced(onA), unschedulable}), stage)
 
 	for id, want := range map[model.HostID]int{"a": 0, "b": 1} {
