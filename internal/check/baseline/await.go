@@ -75,6 +75,11 @@ func (c *Checker) Compare(ctx context.Context, ob *observe.Observation, b *Basel
 	for begun := time.Now(); ; wait.Sleep(ctx, pollEvery) {
 		last := time.Now().After(b.deadline)
 		now := c.survey(ctx, ob, b, false)
+		if now.err == nil && !b.Workloads.checkedDemotions {
+			b.Workloads.checkedDemotions = true
+			b.Workloads.Omitted = c.addDepartures(ctx, b.Workloads.Omitted, ob, now)
+		}
+
 		all := c.losses(ctx, b, now)
 		lost := c.unaccepted(all)
 		if now.err == nil && !slices.ContainsFunc(lost, func(p Problem) bool { return !p.elsewhere }) {

@@ -140,7 +140,7 @@ func (c *Checker) note(ctx context.Context, ob *observe.Observation, b *Baseline
 	if now.err != nil {
 		c.warnOnce(unchecked(podsName, "", now.err))
 	} else {
-		b.Workloads = noteWorkloads(now.cluster, b.Hosts, c.noteDepartures(ctx, ob, now))
+		b.Workloads = noteWorkloads(now.cluster, b.Hosts, c.addDepartures(ctx, nil, ob, now))
 	}
 	for _, p := range now.probes {
 		if p.err != nil {

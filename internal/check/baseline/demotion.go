@@ -25,18 +25,27 @@ type departures map[model.HostID][]types.UID
 
 func (d departures) has(p pod) bool { return slices.Contains(d[p.Node], p.Owner.UID) }
 
-// noteDepartures only warns if DaemonSets cannot be listed. All their pods are then compared, which can stop a change, but hides no loss.
-func (c *Checker) noteDepartures(ctx context.Context, ob *observe.Observation, now survey) departures {
-	demoted := lists.Where(ob.Have.IDs(), func(id model.HostID) bool { return ob.Have.Hosts[id].BecomesWorker })
+// addDepartures covers the demotions that d lacks, such as one that was added to the file after a baseline was stored. It only warns if
+// DaemonSets cannot be listed. All their pods are then compared, which can stop a change, but hides no loss.
+func (c *Checker) addDepartures(ctx context.Context, d departures, ob *observe.Observation, now survey) departures {
+	demoted := lists.Where(ob.Have.IDs(), func(id model.HostID) bool {
+		_, covered := d[id]
+		return ob.Have.Hosts[id].BecomesWorker && !covered
+	})
 	if len(demoted) == 0 {
-		return nil
+		return d
 	}
 
 	found, err := now.cluster.departures(ctx, now.api.Raw, demoted)
-	if err != nil && ctx.Err() == nil {
-		c.Engine.Say("warning: %s: could not list DaemonSets, so this stage also waits for their pods that select only control plane nodes: %v",
-			model.Join(demoted, ", "), err)
+	if err != nil {
+		if ctx.Err() == nil {
+			c.Engine.Say("warning: %s: could not list DaemonSets, so this stage also waits for their pods that select only control plane "+
+				"nodes: %v", model.Join(demoted, ", "), err)
+		}
+		return d
 	}
+
+	maps.Copy(found, d)
 	return found
 }
 
@@ -53,6 +62,7 @@ func (c cluster) departures(ctx context.Context, get kubeapi.Getter, demoted []m
 
 	found := departures{}
 	for _, id := range demoted {
+		found[id] = nil
 		for _, set := range sets {
 			if !selectsAsWorker(set.Spec.Template.Spec, c.nodes[id]) {
 				found[id] = append(found[id], set.UID)

@@ -52,6 +52,12 @@ func TestDaemonsDuringADemotion(t *testing.T) {
 			if lost := before.lost(t.Context(), c.get, now, []model.HostID{stage}); (len(lost) > 0) != tc.lost {
 				t.Errorf("%s, in the stage of %s: got %v", name, stage, lost)
 			}
+
+			earlier := stored(t, noteWorkloads(healthy, []model.HostID{stage}, nil))
+			earlier.Omitted = omitted
+			if lost := earlier.lost(t.Context(), c.get, now, []model.HostID{stage}); (len(lost) > 0) != tc.lost {
+				t.Errorf("%s, in a stage of %s from before the demotion: got %v", name, stage, lost)
+			}
 		}
 	}
 }

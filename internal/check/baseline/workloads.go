@@ -28,7 +28,8 @@ type workloads struct {
 	BootIDs map[model.HostID]string   `json:"bootIDs"`
 	Omitted departures                `json:"omitted,omitempty"`
 
-	awaited []types.UID // if not nil, the only owners whose pods on other hosts still matter
+	awaited          []types.UID // if not nil, the only owners whose pods on other hosts still matter
+	checkedDemotions bool        // this run has brought Omitted up to date
 }
 
 func noteWorkloads(now cluster, ids []model.HostID, omitted departures) workloads {
