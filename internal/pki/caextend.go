@@ -62,6 +62,8 @@ func signAgain(old *x509.Certificate, keyPEM []byte, until time.Time) (*x509.Cer
 	}
 	next := *old
 	next.NotAfter, next.ExtraExtensions, next.SignatureAlgorithm = until, old.Extensions, x509.UnknownSignatureAlgorithm
+	next.BasicConstraintsValid = true // the new one has version 3, and so must say that it is a CA
+	next.IsCA = true
 	der, err := x509.CreateCertificate(rand.Reader, &next, &next, old.PublicKey, key)
 	if err != nil {
 		return nil, err

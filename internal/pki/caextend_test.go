@@ -3,6 +3,9 @@ package pki
 import (
 	"bytes"
 	"crypto/x509"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
@@ -10,6 +13,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 func TestExtendedCAValidatesWhatTheOldOneSigned(t *testing.T) {
@@ -70,5 +74,37 @@ func TestCAsThatCannotBeExtended(t *testing.T) {
 		if _, err := (Shared{CA: ca}).ExtendCAs([]model.Key{model.KubernetesCA}, time.Now()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
+	}
+}
+
+// openssl x509 -req -signkey makes a certificate of version 1, which has no extensions.
+func TestCAOfVersion1(t *testing.T) {
+	script := exec.CommandContext(t.Context(), "sh", "-ec", `
+openssl req -new -newkey rsa:2048 -nodes -keyout ca.key -subj /CN=ca -out ca.csr
+openssl x509 -req -in ca.csr -signkey ca.key -out ca.crt
+openssl req -new -newkey rsa:2048 -nodes -keyout leaf.key -subj /CN=ca -out leaf.csr
+openssl x509 -req -in leaf.csr -CA ca.crt -CAkey ca.key -set_serial 2 -out leaf.crt`)
+	script.Dir = t.TempDir()
+	if out, err := script.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	read := func(name string) []byte { return testenv.Must(os.ReadFile(filepath.Join(script.Dir, name))) }
+	ca := Signer{Cert: read("ca.crt"), Key: read("ca.key")}
+	if testenv.Must(First(ca.Cert)).Version != 1 {
+		t.Skip("this openssl makes certificates of version 3")
+	}
+
+	if err := ca.check(layout.Pair{}); err != nil || IsLeaf(ca.Cert) {
+		t.Errorf("it is not taken for a CA: %v", err)
+	}
+	if !IsLeaf(read("leaf.crt")) {
+		t.Error("a leaf with the CA's subject is taken for a CA")
+	}
+
+	extended := testenv.Must(Shared{CA: ca}.ExtendCAs([]model.Key{model.KubernetesCA}, time.Now().AddDate(1, 0, 0)))
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(extended.CA.Cert)
+	if _, err := testenv.Must(First(read("leaf.crt"))).Verify(x509.VerifyOptions{Roots: roots}); err != nil {
+		t.Errorf("after an extension: %v", err)
 	}
 }

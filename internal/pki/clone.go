@@ -191,7 +191,16 @@ func KeyOf(keyPEM []byte, certs [][]byte) (int, bool) {
 // IsLeaf reports whether a file starts with a certificate that is not a CA.
 func IsLeaf(text []byte) bool {
 	certs, err := parseCerts(text)
-	return err == nil && !certs[0].IsCA
+	return err == nil && !IsCA(certs[0])
+}
+
+// IsCA reports whether a certificate is a CA's. One of version 1, as from openssl x509 -signkey, has no extension that says so; Kubernetes
+// and OpenSSL accept it as a root if it is self-signed.
+func IsCA(c *x509.Certificate) bool {
+	if c.Version >= 3 || !bytes.Equal(c.RawIssuer, c.RawSubject) {
+		return c.IsCA
+	}
+	return c.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil
 }
 
 // HasKey reports whether a file holds a private key.

@@ -50,7 +50,7 @@ func (s Shared) Extend(old *x509.Certificate, days int, now time.Time) ([]byte, 
 		next.NotAfter = issuer.NotAfter
 	}
 	switch {
-	case old.IsCA:
+	case IsCA(old):
 		return nil, errors.New("it is a CA certificate")
 	case now.Before(issuer.NotBefore) || now.After(issuer.NotAfter):
 		return nil, fmt.Errorf("its CA is valid from %s to %s, but the current date is %s", issuer.NotBefore.Format(time.DateOnly),

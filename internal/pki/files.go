@@ -143,7 +143,7 @@ func (a Signer) check(at layout.Pair) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", at.Cert, err)
 	}
-	if !certs[0].IsCA {
+	if !IsCA(certs[0]) {
 		return fmt.Errorf("%s: %w", at.Cert, errors.New("not a CA certificate"))
 	}
 	if a.Missing != "" {

@@ -49,7 +49,7 @@ func (m Machine) certificates(now time.Time) (out []Certificate) {
 			slices.ContainsFunc(keyNames(at), func(key string) bool { return slices.Contains(m.Seen.Keys, key) })
 		out = append(out, Certificate{Host: m.Name, Path: at, Subject: c.Subject.String(), Issuer: c.Issuer.String(), SANs: sansOf(c),
 			Key: pki.AlgorithmOf(c.PublicKey), NotAfter: c.NotAfter.UTC(), Days: int(c.NotAfter.Sub(now).Hours() / 24),
-			CA: c.IsCA, HasKey: hasKey})
+			CA: pki.IsCA(c), HasKey: hasKey})
 	}
 	slices.SortFunc(out, func(a, b Certificate) int { return cmp.Compare(a.Path, b.Path) })
 	return out

@@ -67,7 +67,7 @@ func (h *hostExpiries) otherCAs() {
 
 	for _, f := range h.facts.Inventory.CoreFiles() {
 		certs := pki.Certificates(f.Certs)
-		if len(certs) == 0 || !certs[0].IsCA || f.Kubeconfig != nil {
+		if len(certs) == 0 || !pki.IsCA(certs[0]) || f.Kubeconfig != nil {
 			continue
 		}
 

@@ -78,7 +78,7 @@ func ReplacedPairs(found map[string]File, ca pki.Signer, now time.Time) map[stri
 	all := slices.Sorted(maps.Keys(found))
 	leaves := lists.Where(all, func(at string) bool {
 		c, err := pki.First(found[at].Text)
-		return err == nil && !c.IsCA && ca.Replaced(c) && now.Before(c.NotAfter) && !pki.HasKey(found[at].Text)
+		return err == nil && !pki.IsCA(c) && ca.Replaced(c) && now.Before(c.NotAfter) && !pki.HasKey(found[at].Text)
 	})
 	texts := lists.Map(leaves, func(at string) []byte { return found[at].Text })
 	pairs := map[string]string{}

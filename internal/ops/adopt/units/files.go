@@ -32,7 +32,7 @@ func certificate(path string, text []byte) Certificate {
 		c.Problem = err.Error()
 		return c
 	}
-	c.Subject, c.Issuer, c.Until, c.CA = x.Subject.String(), x.Issuer.String(), x.NotAfter, x.IsCA
+	c.Subject, c.Issuer, c.Until, c.CA = x.Subject.String(), x.Issuer.String(), x.NotAfter, pki.IsCA(x)
 	c.Names = append(c.Names, x.DNSNames...)
 	for _, ip := range x.IPAddresses {
 		c.Names = append(c.Names, ip.String())
