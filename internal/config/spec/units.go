@@ -2,6 +2,7 @@ package spec
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -41,6 +42,27 @@ func (c *Cluster) Templates(host string) (out []string) {
 		return nodes
 	}
 	return out
+}
+
+// OtherLayouts returns the hosts whose entries in hostPaths or hostUnits rule out the operations that need one layout. A worker that only
+// keeps its kubelet's kubeconfig elsewhere, as after TLS bootstrapping, does not count while there is another one to clone.
+func (c *Cluster) OtherLayouts() []string {
+	a := c.Spec.adopted()
+	differ := lists.Set(slices.AppendSeq(slices.Collect(maps.Keys(a.HostPaths)), maps.Keys(a.HostUnits)))
+
+	isWorker := func(name string) bool {
+		return slices.Contains(a.Hosts, name) && !slices.Contains(a.Runs[model.APIServer.String()], name) &&
+			!slices.Contains(a.Runs[model.Etcd.String()], name)
+	}
+	canBeCloned := func(h Host) bool { return isWorker(h.Name) && !slices.Contains(differ, h.Name) }
+	if !slices.ContainsFunc(c.Spec.Hosts, canBeCloned) {
+		return differ
+	}
+
+	return slices.DeleteFunc(differ, func(name string) bool {
+		paths := a.HostPaths[name]
+		return isWorker(name) && len(a.HostUnits[name]) == 0 && len(paths) == 1 && paths["kubeletKubeconfig"] != ""
+	})
 }
 
 // FoundAt returns the name of the adopted host at an address, among those that are not nodes. It returns "" if there is none, or if the

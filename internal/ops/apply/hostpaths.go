@@ -2,20 +2,17 @@ package apply
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/check/upgrade"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
-	"quorate.dev/quorate/internal/util/lists"
 )
 
 // checkHostPaths refuses the operations that would take one host's paths or unit names for another's.
 func (c *Change) checkHostPaths(context.Context) {
-	a := c.Seen.Goal.Base.Spec.Adopted
-	if a == nil || len(a.HostPaths)+len(a.HostUnits) == 0 || !c.proceeds() {
+	hosts := c.Seen.Goal.File.OtherLayouts()
+	if len(hosts) == 0 || !c.proceeds() {
 		return
 	}
 
@@ -24,7 +21,6 @@ func (c *Change) checkHostPaths(context.Context) {
 		return
 	}
 
-	hosts := lists.Set(slices.AppendSeq(slices.Collect(maps.Keys(a.HostPaths)), maps.Keys(a.HostUnits)))
 	problem := model.Problemf("this needs the same paths and unit names on all hosts, and those on %s differ", strings.Join(hosts, ", ")).
 		WithFix("see docs/adopt-units.md#unusual-layouts")
 	c.refuse(plan.Refused{Step: plan.About{Kind: "host-paths", Title: operation}, Err: plan.OperatorError{Err: problem}})

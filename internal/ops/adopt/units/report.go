@@ -110,8 +110,7 @@ func layoutsDiffer(file []byte) bool {
 		return false
 	}
 
-	a := parsed.Spec.Adopted
-	return a != nil && len(a.HostPaths)+len(a.HostUnits) > 0
+	return len(parsed.OtherLayouts()) > 0
 }
 
 // preventsGrowth returns why no etcd member can be added, or "".

@@ -208,3 +208,10 @@ func TestSecrets(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+func TestEtcdWithoutLearnersPreventsGrowth(t *testing.T) {
+	testenv.Contains(t, Cluster{etcdVersion: "3.3.13"}.preventsGrowth(), "etcd 3.3.13 has no learners")
+	if why := (Cluster{etcdVersion: "3.4.3"}).preventsGrowth(); why != "" {
+		t.Error(why)
+	}
+}

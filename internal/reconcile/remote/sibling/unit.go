@@ -36,14 +36,16 @@ func source(e remote.Env, v model.Component) (model.HostID, host.Host, error) {
 	}
 	for _, id := range candidates {
 		h, arch := e.Have.Hosts[id], e.Goal.Host(e.ID()).Arch
-		if id != e.ID() && h.Up() && h.Runs(v) && cmp.Or(e.Goal.Host(id).Arch, arch) == arch && e.On(id) != nil {
+		samePaths := v != model.Kubelet || e.Goal.LayoutOn(id).Kubelet.Kubeconfig == e.Goal.Layout.Kubelet.Kubeconfig
+		if id != e.ID() && h.Up() && h.Runs(v) && samePaths && cmp.Or(e.Goal.Host(id).Arch, arch) == arch && e.On(id) != nil {
 			return id, e.On(id), nil
 		}
 	}
 	if beingRestored(e) {
 		return "", nil, fmt.Errorf("%w: the unit of %s is installed from the backup: run the same restore command again", remote.ErrBlocked, v)
 	}
-	return "", nil, fmt.Errorf("%s is cloned from another host that runs it, and none responds: bring one back, then apply again", v)
+	return "", nil, fmt.Errorf("%s is cloned from another host that runs it with the same architecture and paths, and none responds: "+
+		"bring one back, then apply again", v)
 }
 
 func PairFrom(e remote.Env, from model.HostID) clone.Pair {
