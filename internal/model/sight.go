@@ -66,7 +66,7 @@ func (c Cluster) NoQuorum() string {
 // NoAPI explains why a step that needs an API server cannot run.
 func (c Cluster) NoAPI() string {
 	if seen := c.SeenAPI(); !seen.Known() {
-		if !slices.ContainsFunc(c.critical, func(id HostID) bool { h := c.Hosts[id]; return h.Up() }) {
+		if c.anyReady() || !slices.ContainsFunc(c.critical, func(id HostID) bool { h := c.Hosts[id]; return h.Up() }) {
 			return seen.Why()
 		}
 		return "no other API server responds, and " + seen.Why()
@@ -79,18 +79,21 @@ func (c Cluster) SeenAPI() Known[bool] {
 	if len(c.Serving()) > 0 {
 		return Is(true)
 	}
-	ready := slices.ContainsFunc(c.critical, func(id HostID) bool { h := c.Hosts[id]; return h.Up() && h.Ready.Is(true) })
 	controlPlane := slices.DeleteFunc(c.NotQueried(), func(id HostID) bool {
 		h := c.Hosts[id]
 		return h.Roles != 0 && !h.Roles.Has(ControlPlane)
 	})
-	if quorum := c.SeenQuorum(); len(controlPlane) == 0 && ready && !quorum.Known() {
+	if quorum := c.SeenQuorum(); len(controlPlane) == 0 && c.anyReady() && !quorum.Known() {
 		return quorum
 	}
 	if len(controlPlane) == 0 || c.SeenQuorum().Is(false) { // no API server can serve without quorum
 		return Is(false)
 	}
 	return Unknown[bool](unaskedWhy(controlPlane))
+}
+
+func (c Cluster) anyReady() bool {
+	return slices.ContainsFunc(c.critical, func(id HostID) bool { h := c.Hosts[id]; return h.Up() && h.Ready.Is(true) })
 }
 
 func unaskedWhy(ids []HostID) string { return Join(ids, ", ") + " could not be queried" }

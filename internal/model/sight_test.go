@@ -41,3 +41,12 @@ func TestSeen(t *testing.T) {
 		}
 	}
 }
+
+func TestNoAPIDoesNotDenyAReadyServer(t *testing.T) {
+	c := cluster("up")
+	c.Edit("a", func(h *model.Host) { h.Etcd.Healthy = model.Unknown[bool]("the keys are unreadable") })
+
+	if got, want := c.NoAPI(), "etcd on a could not be queried"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -175,6 +175,10 @@ func (o *Observer) gather(ctx context.Context, ids []model.HostID, wait waiting)
 	if keys.Shared == nil && keys.Err != nil && out.Etcd.Err != nil {
 		out.Etcd.Err = fmt.Errorf("etcd cannot be queried without the cluster's keys: %w", keys.Err)
 	}
+	anyReady := slices.ContainsFunc(out.IDs(), func(id model.HostID) bool { return out.Facts[id].Readyz })
+	if keys.ForQueries() == nil && anyReady {
+		out.API.Err = errors.New("the API cannot be queried without the cluster's keys")
+	}
 	out.HideLost()
 	out.Identify(o.addressesOf(out.API))
 	out.MoveChecks = o.checkMoves(ctx, out, keys.Shared)
