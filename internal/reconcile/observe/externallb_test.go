@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
@@ -60,5 +61,21 @@ func TestSilentEndpointIsAnObstacle(t *testing.T) {
 		if c.says != "" && !strings.Contains(got, "cp3 192.0.2.3:6443") {
 			t.Errorf("%s: it does not say where to lead: %q", name, got)
 		}
+	}
+}
+
+// Without backends, a plan could not tell that starting the API servers brings the nodes back.
+func TestExternalLBRoutesToStoppedServersWhileNoneRuns(t *testing.T) {
+	stopped := inspect.Facts{Services: map[model.Component]service.State{model.APIServer: {Installed: true}}}
+	running := inspect.Facts{Services: map[model.Component]service.State{model.APIServer: {Installed: true, Up: true}}}
+	o := &Observation{Facts: map[model.HostID]inspect.Facts{"cp1": stopped, "cp2": stopped, "w1": {}}}
+
+	if got := o.apiServers().String(); got != model.SetOf[model.HostID]("cp1", "cp2").String() {
+		t.Errorf("while all are stopped: %s", got)
+	}
+
+	o.Facts["cp2"] = running
+	if got := o.apiServers().String(); got != "cp2" {
+		t.Errorf("while one runs: %s", got)
 	}
 }

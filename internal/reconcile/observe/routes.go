@@ -204,14 +204,23 @@ func (o *Observation) etcdRoute(g *goal.Goal, id model.HostID, f inspect.Facts) 
 	return w
 }
 
-// apiServers returns the hosts whose API servers are running.
-func (o *Observation) apiServers() (set model.HostSet) {
+// apiServers returns the presumed backends of an unmanaged load balancer: the hosts whose API servers are running or, while all of them
+// are down, installed.
+func (o *Observation) apiServers() model.HostSet {
+	var running, installed model.HostSet
 	for id, f := range o.Facts {
 		if f.Err == nil && f.Up(model.APIServer) {
-			set = set.With(id)
+			running = running.With(id)
+		}
+		if f.Err == nil && f.Services[model.APIServer].Installed {
+			installed = installed.With(id)
 		}
 	}
-	return set
+
+	if running.IsEmpty() {
+		return installed
+	}
+	return running
 }
 
 // resident returns the host that an address or name permanently belongs to. A floating address, such as a virtual IP, belongs to no host.
