@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -40,7 +41,7 @@ func TestReferencesAreFoundByWhatReadsThem(t *testing.T) {
 	}
 	c := prod()
 	c.Gone, c.Declared = map[string]string{"cp3": "cp3"}, map[string]bool{"10.0.0.13": true, "cp3": true, "10.0.0.100": true}
-	seen, not, err := c.searchHost(t.Context(), hosttest.Local("w1"), at, root)
+	seen, not, err := c.searchHost(t.Context(), hosttest.Local("w1"), at, inventory.Inventory{}, root)
 	if err != nil || len(not) > 0 || strings.Contains(fmt.Sprint(seen), "hunter2") {
 		t.Fatal(err, not, seen)
 	}

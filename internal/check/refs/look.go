@@ -13,9 +13,12 @@ import (
 	"sync"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/pki/inventory"
+	"quorate.dev/quorate/internal/reconcile/observe"
 )
 
 //go:embed look.sh
@@ -26,11 +29,12 @@ var kinds = map[string]Kind{"balancer": LoadBalancer, "unit": Unit, "manifest": 
 	"settings": Settings, "script": Script, "kubeadm": Kubeadm}
 
 // OnHosts searches the hosts concurrently. notChecked describes what could not be searched.
-func (c Cluster) OnHosts(ctx context.Context, hosts []host.Host, at layout.Layout) (out []Mention, notChecked []string) {
+func (c Cluster) OnHosts(ctx context.Context, hosts []host.Host, ob *observe.Observation) (out []Mention, notChecked []string) {
 	var mu sync.Mutex
 	omitted := map[string][]string{}
 	host.Each(hosts, func(_ int, h host.Host) {
-		seen, not, err := c.searchHost(ctx, h, at, "")
+		id := model.HostID(h.Name())
+		seen, not, err := c.searchHost(ctx, h, ob.Goal.LayoutOn(id), ob.Facts[id].Inventory, "")
 		mu.Lock()
 		defer mu.Unlock()
 		out = append(out, seen...)
@@ -47,11 +51,11 @@ func (c Cluster) OnHosts(ctx context.Context, hosts []host.Host, at layout.Layou
 }
 
 // searchHost searches one host. root is a prefix for system paths, which tests use.
-func (c Cluster) searchHost(ctx context.Context, h host.Host, at layout.Layout,
+func (c Cluster) searchHost(ctx context.Context, h host.Host, at layout.Layout, inv inventory.Inventory,
 	root string) (out []Mention, notChecked []string, err error) {
 	gone := strings.Join(slices.DeleteFunc(slices.Sorted(maps.Keys(c.Gone)), func(s string) bool { return !plainName.MatchString(s) }), " ")
 	a, err := host.Inspect(ctx, h, host.Script{What: "search for stale references",
-		Text: fmt.Sprintf("GONE='%s' ROOT='%s'\n", gone, root) + at.Script(service.Redact+lookText)})
+		Text: fmt.Sprintf("GONE='%s' ROOT='%s'\n", gone, root) + inventoryVariables(inv) + at.Script(service.Redact+lookText)})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -79,6 +83,23 @@ func (c Cluster) searchHost(ctx context.Context, h host.Host, at layout.Layout,
 	return out, notChecked, nil
 }
 
+// inventoryVariables lists the kubeconfigs and other settings that the host's services use, wherever they are.
+func inventoryVariables(inv inventory.Inventory) string {
+	var kubeconfigs, settings []string
+	for _, s := range inv.Services() {
+		for _, f := range s.Files {
+			switch {
+			case !inventory.IsPlain(f.Path):
+			case f.Kubeconfig != nil:
+				kubeconfigs = append(kubeconfigs, f.Path)
+			case f.HasSettings():
+				settings = append(settings, f.Path)
+			}
+		}
+	}
+	return fmt.Sprintf("KUBECONFIGS='%s' SETTINGS='%s'\n", strings.Join(kubeconfigs, " "), strings.Join(settings, " "))
+}
+
 // words parses the output of look.sh. cutShort is true if it was truncated.
 func words(hostName, text string) (out []Mention, cutShort bool) {
 	for l := range strings.Lines(text) {
@@ -101,7 +122,7 @@ func words(hostName, text string) (out []Mention, cutShort bool) {
 // a DNS name may be anything.
 func (c Cluster) certified(text []byte, at Mention) (out []Mention) {
 	cert, err := pki.First(text)
-	if err != nil || cert.IsCA {
+	if err != nil || pki.IsCA(cert) {
 		return nil
 	}
 	for _, ip := range cert.IPAddresses {

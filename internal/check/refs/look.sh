@@ -1,6 +1,6 @@
 # Read-only. Searches configuration files for IP addresses and for the host names in $GONE, and prints "KIND<TAB>LINE<TAB>WORD<TAB>FILE"
 # for each match. The only other content that leaves the host is certificates, and the names and servers in kubeconfigs.
-# $ROOT: a prefix for system paths, for tests.
+# $KUBECONFIGS and $SETTINGS: see inventoryVariables. $ROOT: a prefix for system paths, for tests.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 # files PATH...: lists the regular files there that are small enough to be configuration files.
 files() { find -L "$@" -maxdepth 3 -type f -size -1024k ! -name '.*.sw?' ! -path '*.wants/*' 2>/dev/null | head -n 1000; }
@@ -45,6 +45,7 @@ words() {
 	kubeadm_files
 	unit_inputs
 	pod_inputs
+	[ -z "$SETTINGS" ] || of settings $SETTINGS
 }
 frame "words"
 words | head -n 3000 | gone=$GONE awk '
@@ -72,7 +73,8 @@ words | head -n 3000 | gone=$GONE awk '
 		}
 		close(file)
 	}'
-files $AT_KUBERNETES/*.conf $AT_KUBERNETES/*.kubeconfig $AT_KUBELET_CONF $AT_KUBE_PROXY_CONF $AT_SCHEDULER_CONF $AT_CONTROLLER_MANAGER_CONF $homes | sort -u | head -n 100 |
+files $AT_KUBERNETES/*.conf $AT_KUBERNETES/*.kubeconfig $AT_KUBELET_CONF $AT_KUBE_PROXY_CONF $AT_SCHEDULER_CONF $AT_CONTROLLER_MANAGER_CONF \
+	$KUBECONFIGS $homes | sort -u | head -n 100 |
 	while IFS= read -r f; do
 		is_kubeconfig "$f" || continue
 		frame "kubeconfig $f"

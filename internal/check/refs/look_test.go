@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host/hosttest"
+	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -65,7 +67,11 @@ func TestLook(t *testing.T) {
 	if err := os.Symlink("loop", root+"/etc/cron.d/loop"); err != nil {
 		t.Fatal(err)
 	}
-	seen, not, err := prod().searchHost(t.Context(), hosttest.Local("w1"), at, root)
+	login := kubeconfig("https://10.0.0.13:6443", "our CA")
+	testenv.CreateFile(t, root+"/srv/login", login, 0o644)
+	var inv inventory.Inventory
+	inv.Components[model.KubeProxy].Files = []inventory.File{{Path: root + "/srv/login", Kubeconfig: []byte(login)}}
+	seen, not, err := prod().searchHost(t.Context(), hosttest.Local("w1"), at, inv, root)
 	if err != nil || len(not) > 0 {
 		t.Fatal(err, not)
 	}
@@ -76,6 +82,7 @@ func TestLook(t *testing.T) {
 	}
 	trim := func(p string) string { return strings.TrimPrefix(p, root) }
 	want := []string{
+		"/srv/login:0 10.0.0.13:6443",
 		trim(at.Nginx.Config) + ":3 10.0.0.13:6443", "/etc/haproxy/haproxy.cfg:1 10.0.0.13:6443", "/etc/haproxy/haproxy.cfg:1 cp3",
 		trim(at.UnitDir) + "/etcd.service:3 10.0.0.99:2380", trim(at.Kubelet.Manifests) + "/kube-apiserver.yaml:1 10.0.0.13:2379",
 		"/etc/hosts:2 10.0.0.13", "/etc/hosts:2 cp3.prod.example", "/etc/cron.d/health:1 10.0.0.13:6443", "/etc/cron.daily/backup:2 cp3",
@@ -101,7 +108,7 @@ func TestEndlessWords(t *testing.T) {
 		fmt.Fprintf(&b, "192.0.%d.%d\n", i/250, i%250)
 	}
 	testenv.CreateFile(t, at.CNI.Conf+"/a", b.String(), 0o644)
-	_, not, err := prod().searchHost(t.Context(), hosttest.Local("w1"), at, root)
+	_, not, err := prod().searchHost(t.Context(), hosttest.Local("w1"), at, inventory.Inventory{}, root)
 	if err != nil || len(not) != 1 || !strings.Contains(not[0], "more addresses than are checked") {
 		t.Errorf("%v, %q", err, not)
 	}

@@ -120,7 +120,7 @@ func (s Search) Run(ctx context.Context, ob *observe.Observation, gone map[strin
 		}
 		hosts = append(hosts, s.Hosts[model.HostID(h.Name)])
 	}
-	add(c.OnHosts(ctx, hosts, goal.LayoutOf(s.File)))
+	add(c.OnHosts(ctx, hosts, ob))
 	home, _ := os.UserHomeDir() // without one, ~/.kube is skipped
 	add(c.OnThisMachine(home, os.Getenv("KUBECONFIG"), "/etc/hosts"))
 	for id := range ob.API.Nodes {

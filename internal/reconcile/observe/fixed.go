@@ -48,7 +48,7 @@ func (o *Observation) fixedClients(g *goal.Goal, c *model.Cluster) {
 			Separate: !strings.HasSuffix(s.ControlPlaneEndpoint, ":"+g.Layout.APIServer.Port),
 			Fix:      "move them to a highly available endpoint (controlPlaneEndpoint and loadBalancer)"})
 	}
-	c.Fixed = slices.Concat(c.Fixed, o.virtualIPHolders(g), o.workerProxies(g), o.etcdOverrides(g), o.etcdClients(g))
+	c.Fixed = slices.Concat(c.Fixed, o.virtualIPHolders(g), o.workerProxies(g), o.etcdOverrides(g), o.etcdClients(g), o.unitClients(g))
 	if err := cmp.Or(o.API.Err, o.API.Workloads.Err); err != nil && c.Bootstrapped() {
 		c.FixedUnknown = err.Error()
 	}
