@@ -31,6 +31,16 @@ chmod 644 /etc/kubernetes/cert/ca-key.pem
 systemctl daemon-reload; systemctl enable -q --now agent
 systemctl kill -s KILL kube-apiserver; systemctl restart kube-etcd; systemctl restart kube-apiserver kube-scheduler kube-controller-manager`
 
+// otherKubelet makes the kubelet request its serving certificate into a directory of its own, and moves crictl away from the other binaries.
+const otherKubelet = `set -e; PATH=$PATH:/opt/k8s/bin
+mv /opt/k8s/bin/crictl /usr/local/bin/
+sed -i '/^tlsCertFile/d; s/^tlsPrivateKeyFile.*/serverTLSBootstrap: true/' /etc/kubernetes/kubelet-config.yaml
+sed -i 's,/kubelet ,&--cert-dir=/opt/kubelet ,' /etc/systemd/system/kubelet.service
+systemctl daemon-reload; systemctl restart kubelet
+timeout 90 sh -c 'until test -s /opt/kubelet/kubelet-server-current.pem; do
+	kubectl get csr -o name | xargs -r kubectl certificate approve; sleep 1
+done'`
+
 // testUnitsConventions takes a cluster that follows none of quorate's conventions through its whole life.
 func testUnitsConventions(t *testing.T, c *cluster) {
 	t.Setenv("MASTER_KUBELET", "yes")
@@ -40,6 +50,7 @@ func testUnitsConventions(t *testing.T, c *cluster) {
 	c.pipe(t, "w1", c.on(t, "cp1", "tar -C /etc/kubernetes/cert -c ca-key.pem sa.pem sa-key.pem | base64"),
 		"base64 -d | tar -C /etc/kubernetes/cert -x")
 	c.schedulesPod(t, "first")
+	c.on(t, "cp1", otherKubelet)
 
 	file := c.adoptInto(t, "The first plan is empty", "it has the CA key", "has mode 644", "agent.service uses the cluster's CA")
 	if strings.Count(file, "- worker") != 1 {
@@ -54,6 +65,7 @@ func testUnitsConventions(t *testing.T, c *cluster) {
 	c.powerCut(t)
 	c.smoothly(t, "apply")
 	c.schedulesPod(t, "renewed")
+	c.on(t, "cp1", "cd /etc/kubernetes/cert && openssl verify -CAfile ca.pem kubernetes.pem") // needs an authority key identifier
 	run(t, c.dir, "status").want(t, 1).says(t, "agent.service uses (/srv/agent/etcd.pem) expired")
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Adopted.Certificates = map[string]string{"/srv/agent/etcd.pem": "/srv/agent/etcd-key.pem"}
@@ -66,12 +78,16 @@ func testUnitsConventions(t *testing.T, c *cluster) {
 	c.joins(t, "cp3", spec.RoleControlPlane)
 	c.smoothly(t, "apply").says(t, "agent.service on cp1 uses")
 	c.on(t, "cp2", `getent hosts images.example && [ "$(stat -c %a /etc/kubernetes/cert/ca-key.pem)" = 640 ]`)
+	c.on(t, "cp2", "/usr/local/bin/crictl --version")
+	c.on(t, "cp1", handKubectl, "get", "--raw", "/api/v1/nodes/cp2/proxy/healthz") // verifies the kubelet's serving certificate
 	if got := c.on(t, "cp1", handKubectl, "get", "nodes", "--field-selector=spec.unschedulable=false", "-o", "name"); got != "node/w1" {
 		t.Errorf("schedulable: %s", got)
 	}
 	c.schedulesPod(t, "grown")
 
 	c.restoresUnitsInPlace(t)
+	archived := testenv.Must(output(t.Context(), "tar", "-tf", c.dir+"/backup.db.keys.tar"))
+	testenv.Contains(t, archived, "etc/systemd/system/agent.service", "srv/agent/etcd.pem", "srv/agent/etcd-key.pem")
 
 	t.Log("two members lose their data")
 	c.on(t, "cp2", "systemctl stop kube-etcd; rm -r /data/k8s/etcd/data/member /data/k8s/etcd/wal/*")
@@ -177,7 +193,7 @@ func testUnitsDedicatedEtcd(t *testing.T, c *cluster) {
 	c.nothingToDo(t)
 
 	c.joins(t, "w2", spec.RoleWorker)
-	c.plan(t).want(t, 3)
+	c.plan(t).want(t, 3).says(t, "add a host", "the same paths and unit names")
 	c.leaves(t, "w2")
 	c.leaves(t, "etcd2")
 	c.plan(t).want(t, 3).says(t, "remove a host", "the same paths and unit names")

@@ -183,6 +183,12 @@ func (g *generator) client(c model.Component) {
 		serving := g.pair()
 		config["tlsCertFile"] = serving.Cert
 		config["tlsPrivateKeyFile"] = serving.Key
+	} else if c == model.Kubelet {
+		cert, key := g.issue(g.keys)
+		requested := g.dir + "/work/pki/kubelet-server-current.pem"
+		testenv.CreateFile(g.t, requested, cert+key, 0o600)
+		g.used = append(g.used, requested)
+		args = append(args, g.flags("cert-dir", filepath.Dir(requested))...)
 	}
 	args = append(args, g.flags("config", g.document(config))...)
 	if slices.Contains(staticPods, c) && g.flip() {

@@ -100,6 +100,11 @@ function scan(text, dir,    url, is_proxy, words, n, i, word) {
 	for (i = 1; i <= n; i++) {
 		word = words[i]
 		if (word ~ /^(-*$|[&|>!])/) continue
+		if (setting == "--cert-dir" && word !~ /^-/) { # no setting names the certificate that a kubelet has requested
+			refer_mounted("cert", (word ~ /^\// ? "" : cwd "/") word "/kubelet-server-current.pem")
+			setting = "-"
+			continue
+		}
 		if (word ~ /^\//) { refer_mounted(setting, word); relative = 0; continue }
 
 		if (relative && word !~ /^-/) {
