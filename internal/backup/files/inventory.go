@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/util/lists"
+	"quorate.dev/quorate/internal/util/plain"
 )
 
 // takeInventory records what a host of an adopted cluster uses, and returns the paths to save.
@@ -56,6 +57,10 @@ func (h *Host) takeInventory(ctx context.Context, from host.Runner, at layout.La
 // addUnitFile saves a service's unit file without the files that it names, which may have secrets that are unrelated to the cluster.
 func (h *Host) addUnitFile(ctx context.Context, from host.Runner, s inventory.Service) error {
 	unit := s.Paths(func(f inventory.File) bool { return f.IsUnit() && path.Ext(f.Path) == ".service" })
+	for _, omitted := range lists.Without(s.Paths(inventory.File.IsUnit), unit) {
+		h.Unread = append(h.Unread, plain.Line(omitted+", which "+s.Name+" uses"))
+	}
+
 	reply, err := host.Query(ctx, from, host.Script{What: "read " + s.Name, Text: gatherScript, Args: unit, Secret: true})
 	if err == nil {
 		_, err = h.add(reply, hostLimit)

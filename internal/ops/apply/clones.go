@@ -62,14 +62,14 @@ func (c *Change) checkRecoveryKey(context.Context) {
 	c.refuse(plan.Refused{Step: plan.About{Kind: "ca-key", Title: "recover etcd"}, Err: plan.OperatorError{Err: problem}})
 }
 
-// noteOtherServices names the services that depend on the cluster, if a plan adds or removes hosts without regard to them.
+// noteOtherServices names the services that depend on the cluster, if a plan adds, removes or moves hosts without regard to them.
 func (c *Change) noteOtherServices(context.Context) {
 	ob := c.Seen
-	joinsOrLeaves := func(id model.HostID) bool {
+	changes := func(id model.HostID) bool {
 		h := ob.Have.Hosts[id]
-		return h.Binaries.Is("") || (h.Roles == 0 && h.Clean.Is(false))
+		return h.Binaries.Is("") || (h.Roles == 0 && h.Clean.Is(false)) || h.Move.Pending()
 	}
-	if !c.proceeds() || !slices.ContainsFunc(ob.Have.IDs(), joinsOrLeaves) {
+	if !c.proceeds() || !slices.ContainsFunc(ob.Have.IDs(), changes) {
 		return
 	}
 

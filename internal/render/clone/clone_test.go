@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 	"quorate.dev/quorate/internal/pki/pkitest"
@@ -176,5 +177,16 @@ func TestFiles(t *testing.T) {
 	other := pkitest.Keys(t)
 	if _, err := pair.Files(model.Kubelet, found, nil, other, now); err == nil || !strings.Contains(err.Error(), "put it there with its key") {
 		t.Errorf("by an authority whose key nobody has: %v", err)
+	}
+}
+
+func TestCopiedKeys(t *testing.T) {
+	shared, other := pkitest.Keys(t), testenv.Must(pki.NewShared(pki.Options{}))
+	cert, key := pkitest.Issue(t, shared, want("kubernetes"), time.Now())
+	files := []host.File{{Path: "ca", Content: shared.CA.Cert}, {Path: "ca-key", Content: shared.CA.Key}, {Path: "leaf", Content: cert},
+		{Path: "leaf-key", Content: key}, {Path: "own", Content: other.CA.Cert}, {Path: "own-key", Content: other.CA.Key}}
+
+	if got := CopiedKeys(files, shared); !slices.Equal(got, []string{"own-key"}) {
+		t.Errorf("got %q", got)
 	}
 }

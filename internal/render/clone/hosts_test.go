@@ -28,7 +28,8 @@ func TestLeftovers(t *testing.T) {
 		"--etcd-servers=https://10.0.0.1:2379 --advertise-address=10.0.0.2": false,
 		"--etcd-servers=https://10.0.0.1:2379 --external-hostname=10.0.0.1": true,
 		"# 10.0.0.1\nserver 10.0.0.1:6443;\nlisten 10.0.0.11:8443;":         false,
-		"listen 10.0.0.1:8443;": true,
+		"listen 10.0.0.1:8443;":                               true,
+		"providerID: metal://rack/" + firstToSecond.From.Name: true,
 	} {
 		if got := firstToSecond.Leftovers([]host.File{{Content: []byte(text)}}); (len(got) > 0) != stale {
 			t.Errorf("%q: want stale: %t", text, stale)

@@ -64,8 +64,12 @@ func cloneComponent(ctx context.Context, e remote.Env, r change.Request, v model
 		files = slices.DeleteFunc(files, func(f host.File) bool { return f.Path == own.Path })
 	}
 	if left := pair.Leftovers(slices.Concat(files, units)); len(left) > 0 {
-		e.Say("warning: %s: the address of %s remains in %s; change it if it should be this host's", e.ID(), pair.From.Name,
+		e.Say("warning: %s: the name or an address of %s remains in %s; change it if it should be this host's", e.ID(), pair.From.Name,
 			strings.Join(left, ", "))
+	}
+	if keys := clone.CopiedKeys(files, *e.Shared); len(keys) > 0 {
+		e.Say("warning: %s: %s is a copy from %s, because its certificate is self-signed; replace both if this host needs its own", e.ID(),
+			strings.Join(keys, ", "), pair.From.Name)
 	}
 	protectCAKey(e, u.Unit, files)
 	if err := remote.CreateUsersAndDirs(ctx, e, from.Dirs, slices.Concat(files, units)); err != nil {

@@ -23,4 +23,10 @@ find_keys() {
 	} | sort -u
 }
 
-report_remaining_keys() { find_keys $AT_PKI | sed 's/.*/left &, which may contain a key: check it before you dispose of the machine/'; }
+# A file of tokens does not look like a key, but the inventory knows it.
+report_remaining_keys() {
+	{
+		find_keys $AT_PKI
+		for f in ${secrets:-}; do [ ! -f "$f" ] || echo "$f"; done
+	} | sort -u | sed 's/.*/left &, which may contain a key: check it before you dispose of the machine/'
+}
