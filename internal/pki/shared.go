@@ -3,6 +3,8 @@ package pki
 import (
 	"bytes"
 	"cmp"
+	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"strings"
 	"time"
@@ -127,11 +129,23 @@ func (s Shared) Signer(ca CA) (Signer, error) {
 // random bits.
 func (s Shared) Digest() string {
 	var b strings.Builder
-	for _, part := range [][]byte{s.CA.Cert, s.EtcdCA.Cert, s.FrontProxyCA.Cert, s.ServiceAccount.Public} {
+	for _, part := range [][]byte{s.CA.Cert, s.EtcdCA.Cert, s.FrontProxyCA.Cert, bareKeys(s.ServiceAccount.Public)} {
 		fmt.Fprintln(&b, pemDigest(part))
 	}
 	fmt.Fprintln(&b, host.Sum(s.Encryption))
 	return host.Sum([]byte(b.String()))
+}
+
+// bareKeys replaces each certificate in a PEM file with its public key. Hosts may have different certificates for the same service
+// account key, because an API server reads only the key.
+func bareKeys(text []byte) (keys []byte) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
+			block = &pem.Block{Type: "PUBLIC KEY", Bytes: cert.RawSubjectPublicKeyInfo}
+		}
+		keys = append(keys, pem.EncodeToMemory(block)...)
+	}
+	return keys
 }
 
 // String returns only the digest, so that keys cannot leak into logs.

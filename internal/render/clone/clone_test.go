@@ -148,6 +148,11 @@ func TestFiles(t *testing.T) {
 			t.Errorf("%s is not that of all hosts", p)
 		}
 	}
+	cloned := shared
+	cloned.ServiceAccount.Public = made["/k/sa.pem"]
+	if !cloned.Supersedes(shared) {
+		t.Error("with its own certificate for the service account key, the new host has other keys than the cluster")
+	}
 	for _, secret := range [][]byte{key, ownKey} {
 		for p, text := range made {
 			if strings.Contains(string(text), string(secret)) {
