@@ -57,8 +57,10 @@ func (h *Host) takeInventory(ctx context.Context, from host.Runner, at layout.La
 // addUnitFile saves a service's unit file without the files that it names, which may have secrets that are unrelated to the cluster.
 func (h *Host) addUnitFile(ctx context.Context, from host.Runner, s inventory.Service) error {
 	unit := s.Paths(func(f inventory.File) bool { return f.IsUnit() && path.Ext(f.Path) == ".service" })
-	for _, omitted := range lists.Without(s.Paths(inventory.File.IsUnit), unit) {
-		h.Unread = append(h.Unread, plain.Line(omitted+", which "+s.Name+" uses"))
+	for _, file := range lists.Without(s.Paths(inventory.File.IsUnit), unit) {
+		if _, saved := h.Files[file]; !saved { // a component's unit may share it
+			h.Unread = append(h.Unread, plain.Line(file+", which "+s.Name+" uses"))
+		}
 	}
 
 	reply, err := host.Query(ctx, from, host.Script{What: "read " + s.Name, Text: gatherScript, Args: unit, Secret: true})

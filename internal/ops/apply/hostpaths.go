@@ -7,11 +7,18 @@ import (
 	"quorate.dev/quorate/internal/check/upgrade"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // checkHostPaths refuses the operations that would take one host's paths or unit names for another's.
 func (c *Change) checkHostPaths(context.Context) {
 	hosts := c.Seen.Goal.File.OtherLayouts()
+	for _, id := range c.Seen.Goal.IDs() {
+		hasOwnPath := c.Seen.Goal.LayoutOn(id).Kubelet.Kubeconfig != c.Seen.Goal.Layout.Kubelet.Kubeconfig
+		if hasOwnPath && !c.Seen.Goal.Host(id).Origin.Found() { // it was reinstalled, and a clone would have the usual path
+			hosts = lists.Add(hosts, string(id))
+		}
+	}
 	if len(hosts) == 0 || !c.proceeds() {
 		return
 	}

@@ -27,7 +27,8 @@ func checkCertsInUse(ob *observe.Observation, keys []model.Key) (notes []string,
 			}
 			if paths := notReissued(ob, id, keys, inv.Components[c]); len(paths) > 0 {
 				return nil, RefusedError(fmt.Sprintf("a component on %s uses %s, which has a certificate from the old CA that quorate would not "+
-					"reissue; if it is a kubeconfig or has a separate key file, add it to spec.adopted.certificates", id, paths[0]))
+					"reissue; if it is a kubeconfig or has a separate key file, add it to spec.adopted.certificates; if it is no longer used, "+
+					"delete it", id, paths[0]))
 			}
 		}
 
@@ -48,7 +49,8 @@ func checkCertsInUse(ob *observe.Observation, keys []model.Key) (notes []string,
 // notReissued returns the paths of a service's certificates from these CAs that quorate does not manage.
 func notReissued(ob *observe.Observation, id model.HostID, keys []model.Key, s inventory.Service) (paths []string) {
 	kubelet := ob.Goal.Layout.Kubelet
-	managed := append(lists.Map(ob.Goal.Host(id).Certs, func(c pki.Cert) string { return c.Path }), kubelet.Kubeconfig, kubelet.ClientPEM)
+	managed := append(lists.Map(ob.Goal.Host(id).Certs, func(c pki.Cert) string { return c.Path }), kubelet.Kubeconfig, kubelet.ClientPEM,
+		kubelet.ServerPEM())
 	if s.IsPod() && ob.Have.Hosts[id].KubeVIP.Running {
 		managed = append(managed, ob.Goal.Layout.PKI.ConfFile(pki.SuperAdminConf))
 	}

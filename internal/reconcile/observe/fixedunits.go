@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/plain"
 )
@@ -22,16 +23,13 @@ func (o *Observation) unitClients(g *goal.Goal) (clients []model.FixedClient) {
 				continue
 			}
 
-			for _, f := range o.Facts[id].Inventory.Components[c].Files {
-				server := serverOf(f)
-				if server == "" || server == g.File.Spec.ControlPlaneEndpoint || "https://"+server == o.Facts[id].Server {
-					continue
-				}
-				if to := o.controlPlaneAt(g, server); to != "" && to != id {
-					groups.Add(model.FixedClient{Name: c.String(), Server: server, Hosts: model.SetOf(to), Blocks: true,
-						Separate: !strings.HasSuffix(server, ":"+g.Layout.APIServer.Port),
-						Fix:      "point " + plain.Line(f.Path) + " to a load balancer for all API servers, and restart " + c.String()}, string(id))
-				}
+			server, setting := serverOf(o.Facts[id], c)
+			if server == "" || server == g.File.Spec.ControlPlaneEndpoint || "https://"+server == o.Facts[id].Server {
+				continue
+			}
+			if to := o.controlPlaneAt(g, server); to != "" && to != id {
+				groups.Add(model.FixedClient{Name: c.String(), Server: server, Hosts: model.SetOf(to), Blocks: true, Separate: true,
+					Fix: "point " + plain.Line(setting) + " to a load balancer for all API servers, and restart " + c.String()}, string(id))
 			}
 		}
 	}
@@ -43,15 +41,22 @@ func (o *Observation) unitClients(g *goal.Goal) (clients []model.FixedClient) {
 	return clients
 }
 
-// serverOf returns the host and port in a kubeconfig that is in use, or "" for any other file.
-func serverOf(f inventory.File) string {
-	if f.Kubeconfig == nil || f.Bootstrap {
-		return ""
+// serverOf returns the host and port of the API server that a component uses, and the flag or file that has it.
+func serverOf(f inspect.Facts, c model.Component) (server, setting string) {
+	setting = "--master"
+	address := edit.ReadArguments(f.Services[c].Argv).One("master")
+	inUse := func(file inventory.File) bool { return file.Kubeconfig != nil && !file.Bootstrap }
+	if file, found := lists.Find(f.Inventory.Components[c].Files, inUse); found && address == "" {
+		setting = file.Path
+		address = string(edit.InUse(file.Kubeconfig, edit.Server))
 	}
 
-	u, err := url.Parse(string(edit.InUse(f.Kubeconfig, edit.Server)))
-	if err != nil {
-		return ""
+	if !strings.Contains(address, "://") {
+		return address, setting
 	}
-	return u.Host
+	u, err := url.Parse(address)
+	if err != nil {
+		return "", ""
+	}
+	return u.Host, setting
 }

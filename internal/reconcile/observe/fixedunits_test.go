@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
@@ -30,6 +31,12 @@ func TestUnitThatUsesAnotherHostsAPIServer(t *testing.T) {
 
 		if got := strings.Join(lists.Map(o.unitClients(g), model.FixedClient.Problem), "; "); got != want {
 			t.Errorf("%s: got %q, want %q", server, got, want)
+		}
+
+		f.Services = map[model.Component]service.State{model.Scheduler: {Argv: []string{"kube-scheduler", "--master", "127.0.0.1:8080"}}}
+		o.Facts["cp1"] = f
+		if got := o.unitClients(g); len(got) > 0 {
+			t.Errorf("--master does not override %s: %v", server, got)
 		}
 	}
 }

@@ -53,7 +53,8 @@ func (h *hostExpiries) renewalAdvice(s inventory.Service, cred inventory.Credent
 
 	switch {
 	case cred.Rotates():
-		return "the kubelet should have rotated it by now: find its CSR (`kubectl get csr`) and approve it, or check the kubelet's log"
+		return "the kubelet should have rotated it by now: find its CSR (`kubectl get csr`) and approve it, or check the kubelet's log; " +
+			"if the kubelet no longer uses the file, delete it"
 	case cred.Key == "" || h.Goal.Layout.Origins.Kubeadm():
 		return "have its issuer renew it, then " + then
 	}
@@ -68,6 +69,9 @@ func (h *hostExpiries) otherCAs() {
 	for _, f := range h.facts.Inventory.CoreFiles() {
 		certs := pki.Certificates(f.Certs)
 		if len(certs) == 0 || !pki.IsCA(certs[0]) || f.Kubeconfig != nil {
+			continue
+		}
+		if h.Shared != nil && h.Shared.SignsTokens(f.Certs) { // only its public key is used
 			continue
 		}
 

@@ -33,7 +33,7 @@ func cloneComponent(ctx context.Context, e remote.Env, r change.Request, v model
 	if err != nil {
 		return err
 	}
-	pair, unit, u, found := from.Pair, e.Goal.Layout.Service(v), from.Unit, from.Files
+	pair, unit, u, found := from.Pair, e.Goal.Layout.Service(v), from.Unit, withoutRequested(e, from.Files)
 	at := lists.Map(slices.Sorted(maps.Keys(found)), pair.Path)
 	have, _, err := remote.Gather(ctx, e.Host, slices.Concat(at, lists.Map(u.Written.Env, func(f edit.File) string { return f.Path })))
 	if err != nil {

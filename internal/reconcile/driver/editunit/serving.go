@@ -2,6 +2,7 @@ package editunit
 
 import (
 	"context"
+	"maps"
 	"path"
 
 	"sigs.k8s.io/yaml"
@@ -25,4 +26,11 @@ func firstServingCertificate(ctx context.Context, e remote.Env, u edit.Unit, fil
 		link = path.Join(edit.Resolve(u.WorkingDirectory(), dir), path.Base(link))
 	}
 	return remote.IssueKubeletServing(ctx, e, e.Goal.Host(e.ID()), link)
+}
+
+// withoutRequested leaves out the serving certificate that the original's kubelet has requested, which may be from another signer.
+func withoutRequested(e remote.Env, files map[string]clone.File) map[string]clone.File {
+	files = maps.Clone(files)
+	maps.DeleteFunc(files, func(at string, _ clone.File) bool { return path.Base(at) == path.Base(e.Goal.Layout.Kubelet.ServerPEM()) })
+	return files
 }
