@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -66,6 +67,8 @@ func explain(cmd *cobra.Command, err error) userError {
 		e.next = "fix the cause, then run " + again + "; or end the roll with " + command(cmd, "roll --abandon")
 	case errors.As(err, new(baseline.LostError)) && cmd.Name() != "apply": // repeating a rotation could begin its next phase
 		e.next = "fix the cause, then finish this phase with " + command(cmd, "apply") + "; " + command(cmd, "status") + " shows what remains"
+	case errors.As(err, new(apply.PodNetworkError)) && slices.Contains([]string{"restore", "recover"}, cmd.Name()):
+		e.next = "fix the cause, then run " + command(cmd, "apply")
 	case errors.As(err, new(engine.FailedError)), errors.As(err, new(failedStepError)), errors.As(err, new(apply.PodNetworkError)),
 		errors.As(err, new(gate.CheckError)), errors.As(err, new(baseline.LostError)):
 		e.next = "fix the cause, then run " + again + "; completed steps are skipped"

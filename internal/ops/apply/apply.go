@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -248,7 +249,11 @@ func (c *Change) Explain(ctx context.Context, err error) error {
 		return fmt.Errorf("%w\netcd's database has reached its quota: run `quorate etcd defrag --compact`, then `quorate etcd alarm disarm`", err)
 	}
 	if f, failed := errors.AsType[engine.FailedError](err); failed && addons.WaitsForPods(f.Step) || errors.As(err, new(PodNetworkError)) {
-		for _, l := range c.op.Preflight(c.Seen).Run(ctx, false).AffectingPods() {
+		now := cmp.Or(c.op.Engine.LastObserved(), c.Seen) // or a new host's own bridge would count as a leftover
+		for _, r := range now.LostEtcdClients() {
+			err = fmt.Errorf("%w\npossible cause: %s", err, r.Summary())
+		}
+		for _, l := range c.op.Preflight(now).Run(ctx, false).AffectingPods() {
 			err = fmt.Errorf("%w\npossible cause: %s", err, l.Summary())
 		}
 	}

@@ -21,8 +21,12 @@ func TestWorkloadThatUsesOnlyLostMembers(t *testing.T) {
 		"https://192.0.2.78:2379":                         0,
 	} {
 		o.API.Workloads.Etcd = []kubeapi.EtcdClient{{Workload: "DaemonSet a/b", Variable: "ETCD_ENDPOINTS", URLs: urls}}
-		if got := o.lostEtcdClients(); len(got) != want {
+		got := o.LostEtcdClients()
+		if len(got) != want {
 			t.Errorf("%s: %v", urls, got)
+		}
+		for _, r := range got {
+			testenv.Contains(t, r.Fix, "to https://192.0.2.1:2379,https://192.0.2.2:2379,https://192.0.2.3:2379 in")
 		}
 	}
 }

@@ -71,7 +71,7 @@ func (h *hostExpiries) otherCAs() {
 		if len(certs) == 0 || !pki.IsCA(certs[0]) || f.Kubeconfig != nil {
 			continue
 		}
-		if h.Shared != nil && h.Shared.SignsTokens(f.Certs) { // only its public key is used
+		if f.Path == h.Goal.Layout.PKI.SAPub { // only its public key is used
 			continue
 		}
 

@@ -20,7 +20,7 @@ import (
 // Notes returns what the reader of a plan should know, and no step takes care of.
 func (o *Observation) Notes() []string {
 	return slices.Concat(o.MissingKeys(), o.NoEncryptionKey(), o.JoinedByOthers(), o.externalLBNotes(), o.formerEndpointClients(),
-		lists.Map(slices.Concat(o.rollRisks(), o.lostEtcdClients(), o.inventoryRisks()), Risk.Summary),
+		lists.Map(slices.Concat(o.rollRisks(), o.LostEtcdClients(), o.inventoryRisks()), Risk.Summary),
 		o.ExpiredKubeconfigs(time.Now()), o.proxyNotes())
 }
 

@@ -33,7 +33,7 @@ type Risk struct {
 // Risks returns what status and doctor report about expiry dates, the maintenance timer, backups and rolls.
 func (o *Observation) Risks(now time.Time) []Risk {
 	return slices.Concat(o.expiring(now), o.timerRisks(now), o.backupRisks(now), o.uploadRisks(now), o.historyRisks(now), o.rollRisks(),
-		o.inventoryRisks(), o.keysOnWorkers(), o.lostEtcdClients())
+		o.inventoryRisks(), o.keysOnWorkers(), o.LostEtcdClients())
 }
 
 // expiring returns one risk per CA, whichever hosts have it, and one for the certificates of a host that were issued together.
