@@ -22,11 +22,15 @@ func (c Cluster) Expired() bool {
 func (c *Cluster) dropLeftovers() {
 	expired := c.Expired()
 	for i, h := range c.Hosts {
-		node := slices.ContainsFunc(h.addresses, func(a string) bool { return c.Nodes[a] != "" })
+		node := c.isNode(h)
 		c.Hosts[i].Services = slices.DeleteFunc(h.Services, func(s Service) bool {
 			return s.fails && (!expired || s.Component == "kubelet" && !node)
 		})
 	}
+}
+
+func (c Cluster) isNode(h Host) bool {
+	return slices.ContainsFunc(h.addresses, func(a string) bool { return c.Nodes[a] != "" })
 }
 
 // fromEtcd reads the nodes from etcd, bypassing a host's API server, and gets the version from the kube-apiserver binary.

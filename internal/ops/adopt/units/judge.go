@@ -28,6 +28,7 @@ func (c Cluster) findings() Findings {
 			continue
 		}
 		h.services(g)
+		c.stoppedKubelet(h, g)
 		h.apiServer(g)
 		h.etcd(g)
 		h.certs(g)
@@ -51,6 +52,14 @@ func (h Host) services(g *Findings) {
 		if s.Active != "active" || s.Enabled != "enabled" {
 			g.add(h.Name, fmt.Sprintf("unit %s is %s and %s", s.Unit, s.Active, s.Enabled), "it may not start after a reboot")
 		}
+	}
+}
+
+// stoppedKubelet reports a node whose kubelet was not found, for example because it waits for a unit that it requires.
+func (c Cluster) stoppedKubelet(h Host, g *Findings) {
+	if c.isNode(h) && !h.runs(model.Kubelet) {
+		g.add(h.Name, "it is registered as a node, but no kubelet is running",
+			"the file omits its kubelet, and a worker altogether, so apply neither renews nor starts it: start it, and adopt again")
 	}
 }
 

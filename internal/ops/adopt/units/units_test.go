@@ -215,3 +215,13 @@ func TestEtcdWithoutLearnersPreventsGrowth(t *testing.T) {
 		t.Error(why)
 	}
 }
+
+func TestNodeWithoutAKubeletIsNamed(t *testing.T) {
+	c := Find(t.Context(), []host.Host{controlPlane(t, "cp1", "10.0.0.11", nil)}, nil, nil)
+	for address, want := range map[string]bool{"10.0.0.11": true, "10.0.0.21": false} {
+		c.Nodes = map[string]string{address: "node"}
+		if got := strings.Contains(c.Report(nil, nil).Text(), "cp1: it is registered as a node, but no kubelet"); got != want {
+			t.Errorf("a node at %s: reported: %t", address, got)
+		}
+	}
+}
