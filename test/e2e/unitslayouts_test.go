@@ -31,7 +31,8 @@ chmod 644 /etc/kubernetes/cert/ca-key.pem
 systemctl daemon-reload; systemctl enable -q --now agent
 systemctl kill -s KILL kube-apiserver; systemctl restart kube-etcd; systemctl restart kube-apiserver kube-scheduler kube-controller-manager`
 
-// otherKubelet makes the kubelet request its serving certificate into a directory of its own, and moves crictl away from the other binaries.
+// otherKubelet makes the kubelet request its serving certificate into a directory of its own, and moves crictl away from the other
+// binaries.
 const otherKubelet = `set -e; PATH=$PATH:/opt/k8s/bin
 mv /opt/k8s/bin/crictl /usr/local/bin/
 sed -i '/^tlsCertFile/d; s/^tlsPrivateKeyFile.*/serverTLSBootstrap: true/' /etc/kubernetes/kubelet-config.yaml

@@ -52,8 +52,8 @@ func TestCleanUnits(t *testing.T) {
 		"kubernetes/kube-scheduler.kubeconfig": "client-key-data: x\n", "units/kube-etcd.service": "[Service]\n",
 		"units/web.service": "[Service]\n", "units/kube-apiserver.service.d/limits.conf": "[Service]\n",
 		"etcd/data/member/snap/db": "x", "etcd/wal/0-0.wal": "x", "etcd/wal/notes": "x",
-		"tls/member": pem, "tls/shared": "token,ann,1\n", "tls/unused": pem, "etc/calico/client": pem, "kubernetes/at-rest": "kind: EncryptionConfig\n",
-		"bin/systemctl": "#!/bin/sh\n[ \"$1\" != is-active ]\n"} {
+		"tls/member": pem, "tls/shared": "token,ann,1\n", "tls/unused": pem, "etc/calico/client": pem,
+		"kubernetes/at-rest": "kind: EncryptionConfig\n", "bin/systemctl": "#!/bin/sh\n[ \"$1\" != is-active ]\n"} {
 		testenv.CreateFile(t, filepath.Join(dir, path), text, 0o700)
 	}
 	member, shared := inventory.File{Path: dir + "/tls/member", HasKey: true}, inventory.File{Path: dir + "/tls/shared", HasKey: true}
