@@ -31,6 +31,8 @@ func firstServingCertificate(ctx context.Context, e remote.Env, u edit.Unit, fil
 // withoutRequested leaves out the serving certificate that the original's kubelet has requested, which may be from another signer.
 func withoutRequested(e remote.Env, files map[string]clone.File) map[string]clone.File {
 	files = maps.Clone(files)
-	maps.DeleteFunc(files, func(at string, _ clone.File) bool { return path.Base(at) == path.Base(e.Goal.Layout.Kubelet.ServerPEM()) })
+	maps.DeleteFunc(files, func(at string, _ clone.File) bool {
+		return path.Base(at) == path.Base(e.Goal.Layout.Kubelet.ServerPEM())
+	})
 	return files
 }
