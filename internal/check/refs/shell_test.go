@@ -12,7 +12,7 @@ import (
 
 func TestShellcheck(t *testing.T) {
 	sent := hosttest.Scripts(t, func(h host.Host) {
-		Cluster{}.searchHost(t.Context(), h, layout.Systemd(), inventory.Inventory{}, "")
+		_, _, _ = Cluster{}.searchHost(t.Context(), h, layout.Systemd(), inventory.Inventory{}, "")
 	})
 	shelltest.Check(t, sent...)
 }
