@@ -91,7 +91,7 @@ openssl x509 -req -in leaf.csr -CA ca.crt -CAkey ca.key -set_serial 2 -out leaf.
 	read := func(name string) []byte { return testenv.Must(os.ReadFile(filepath.Join(script.Dir, name))) }
 	ca := Signer{Cert: read("ca.crt"), Key: read("ca.key")}
 	if testenv.Must(First(ca.Cert)).Version != 1 {
-		t.Skip("this openssl makes certificates of version 3")
+		testenv.Missing(t, "an openssl that makes certificates of version 1")
 	}
 
 	if err := ca.check(layout.Pair{}); err != nil || IsLeaf(ca.Cert) {
