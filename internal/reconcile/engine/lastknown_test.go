@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -37,6 +38,14 @@ func TestToldStays(t *testing.T) {
 	}
 }
 
+// endless is a step that runs until it is canceled.
+type endless struct{ paper }
+
+func (endless) Do(ctx context.Context, _ remote.Env) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
 // While steps run and there is nothing to observe, the loop takes in the same observation again. Writing to a map that a step reads would
 // crash the program.
 func TestRunningStepsHaveTheirOwnObservation(t *testing.T) {
@@ -45,7 +54,7 @@ func TestRunningStepsHaveTheirOwnObservation(t *testing.T) {
 	defer func() { cancel(); w.group.Wait() }()
 	ob := &observe.Observation{Have: model.New("t"), Goal: &goal.Goal{}}
 	ob.Have.Put("w1", model.Host{})
-	testenv.Check(t, w.begin(ctx, ob, plan.Stage{Risk: plan.Safe, Steps: []plan.Step{deed{paper{plan.About{Kind: "certs", Host: "cp1"}}}}}))
+	testenv.Check(t, w.begin(ctx, ob, plan.Stage{Risk: plan.Safe, Steps: []plan.Step{endless{paper{plan.About{Kind: "certs", Host: "cp1"}}}}}))
 	env := w.active[0].env
 	w.gaveUp["w1"] = context.DeadlineExceeded
 	_, err := w.takeIn(ctx, ob)
