@@ -11,8 +11,8 @@ type FixedClient struct {
 	Dropped bool   // Server is an endpoint in the last applied file, but not in the current one
 	Blocks  bool   // a plan must not remove what it needs; false for the clients of an endpoint at one node's address
 	Fix     string // how to point it elsewhere
-	// Separate means that it connects to a proxy or a second etcd, which keeps serving while the host's own components restart,
-	// or that it is a Kubernetes component, which tolerates such a restart.
+	// Separate means that a restart of the host's own components does not count as an outage for it. It connects to a proxy or a second
+	// etcd, or is a Kubernetes component, which reconnects.
 	Separate bool
 }
 

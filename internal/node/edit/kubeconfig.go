@@ -2,6 +2,7 @@ package edit
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -125,4 +126,17 @@ func (k Kubeconfig) Set(f Field, to string) (Kubeconfig, error) {
 		return Kubeconfig{}, fmt.Errorf("%s: %w", f, err)
 	}
 	return ReadKubeconfig(d.text)
+}
+
+// ServerURL reads an address as clients do, which use HTTP if it has no scheme. The result is empty if the address is invalid.
+func ServerURL(server string) *url.URL {
+	if !strings.Contains(server, "://") {
+		server = "http://" + server
+	}
+
+	u, err := url.Parse(server)
+	if err != nil {
+		return &url.URL{}
+	}
+	return u
 }

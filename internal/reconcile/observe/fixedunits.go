@@ -1,9 +1,6 @@
 package observe
 
 import (
-	"net/url"
-	"strings"
-
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/pki/inventory"
@@ -51,12 +48,5 @@ func serverOf(f inspect.Facts, c model.Component) (server, setting string) {
 		address = string(edit.InUse(file.Kubeconfig, edit.Server))
 	}
 
-	if !strings.Contains(address, "://") {
-		return address, setting
-	}
-	u, err := url.Parse(address)
-	if err != nil {
-		return "", ""
-	}
-	return u.Host, setting
+	return edit.ServerURL(address).Host, setting
 }

@@ -5,12 +5,12 @@ import (
 	_ "embed"
 	"errors"
 	"io/fs"
-	"net/url"
 	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki/inventory"
@@ -77,7 +77,7 @@ func leaveOwnServer(ctx context.Context, e remote.Env, c model.Component) error 
 			continue
 		}
 
-		if serverURL(server).Scheme == "http" {
+		if edit.ServerURL(server).Scheme == "http" {
 			return host.Errorf(e.Host.Name(), "%s has the insecure port %s; give it credentials for https://%s, restart %s, and apply again",
 				path, server, e.Goal.Base.Endpoint(), c)
 		}
@@ -107,21 +107,8 @@ func kubeconfigsInUse(unit inventory.Service) []string {
 	return all
 }
 
-// serverURL reads an address as clients do, which use HTTP if it has no scheme. The result is empty if the address is invalid.
-func serverURL(server string) *url.URL {
-	if !strings.Contains(server, "://") {
-		server = "http://" + server
-	}
-
-	u, err := url.Parse(server)
-	if err != nil {
-		return &url.URL{}
-	}
-	return u
-}
-
 func isOwnServer(e remote.Env, server string) bool {
-	u := serverURL(server)
+	u := edit.ServerURL(server)
 	if u.Host == "" || u.Host == e.Goal.Base.Endpoint() {
 		return false
 	}
