@@ -23,23 +23,23 @@ func (p Pair) Leftovers(files []host.File) []string {
 	return lists.Map(stale, func(f host.File) string { return f.Path })
 }
 
-// CopiedKeys returns the paths of the keys of self-signed certificates, which look like CAs and so are not reissued. The cluster's own
-// keys do not count.
+// CopiedKeys returns the paths of the keys of CAs, and of self-signed certificates that look like them: neither is reissued. The cluster's
+// own keys do not count.
 func CopiedKeys(files []host.File, shared pki.Shared) []string {
 	ofCluster := [][]byte{shared.CA.Key, shared.EtcdCA.Key, shared.FrontProxyCA.Key, shared.ServiceAccount.Private}
-	var selfSigned [][]byte
+	var cas [][]byte
 	for _, f := range files {
 		signs := func(key []byte) bool {
 			_, matches := pki.KeyOf(key, [][]byte{f.Content})
 			return matches
 		}
 		if !pki.IsLeaf(f.Content) && !slices.ContainsFunc(ofCluster, signs) {
-			selfSigned = append(selfSigned, f.Content)
+			cas = append(cas, f.Content)
 		}
 	}
 
 	copied := lists.Where(files, func(f host.File) bool {
-		_, matches := pki.KeyOf(f.Content, selfSigned)
+		_, matches := pki.KeyOf(f.Content, cas)
 		return matches
 	})
 	return lists.Map(copied, func(f host.File) string { return f.Path })
