@@ -217,6 +217,46 @@ systemctl restart kubelet`, c.address(t, "cp1"))
 	}
 }
 
+// requiredOverlay makes a worker's runtime require a service that starts only with a valid certificate, as Docker may require flanneld.
+// Its kubelet keeps the certificates that it rotates in a directory of its own.
+const requiredOverlay = `set -e; cd /etc/kubernetes/cert
+mkdir /srv/overlay /opt/kubelet /etc/systemd/system/kubelet.service.d
+cp kubelet.pem kubelet-key.pem /srv/overlay/
+for use in client server; do
+	cat kubelet.pem kubelet-key.pem >/opt/kubelet/kubelet-$use-1.pem
+	ln -s kubelet-$use-1.pem /opt/kubelet/kubelet-$use-current.pem
+done
+sed -i -E 's,(client-certificate|client-key)-data: .*,\1: /opt/kubelet/kubelet-client-current.pem,' ../kubelet.kubeconfig
+sed -i '/^tlsCertFile/d; s/^tlsPrivateKeyFile.*/serverTLSBootstrap: true/' ../kubelet-config.yaml
+cd /etc/systemd/system
+sed -i 's,/kubelet ,&--cert-dir=/opt/kubelet ,' kubelet.service
+printf '%s\n' '[Unit]' 'Requires=containerd.service' 'After=containerd.service' >kubelet.service.d/runtime.conf
+printf '%s\n' '[Unit]' 'Before=containerd.service' '[Service]' 'Environment=CERT=/srv/overlay/kubelet.pem KEY=/srv/overlay/kubelet-key.pem' \
+	'ExecStartPre=/usr/bin/openssl x509 -checkend 0 -in ${CERT}' 'ExecStart=/bin/sleep infinity' 'Restart=always' 'RestartSec=1h' \
+	'[Install]' 'RequiredBy=containerd.service' >overlay.service
+systemctl daemon-reload; systemctl enable -q --now overlay; systemctl restart kubelet`
+
+// testUnitsExpiredOverlay meets a cluster for the first time after a power cut, when an expired certificate keeps a kubelet inactive.
+func testUnitsExpiredOverlay(t *testing.T, c *cluster) {
+	c.foreign(t, "binary.sh")
+	c.on(t, "w1", requiredOverlay)
+	c.schedulesPod(t, "before")
+	cas := []tls.Certificate{c.authority(t, "cp1", "/etc/kubernetes/cert/ca", ".pem", "-key.pem")}
+	c.expire(t, "cp1", cas, "/etc/kubernetes")
+	c.expire(t, "w1", cas, "/etc/kubernetes", "/srv/overlay", "/opt/kubelet")
+	c.powerCut(t)
+	eventually(t, "etcd has begun", func() error { _, err := c.try(t.Context(), "cp1", "pidof etcd"); return err })
+	c.on(t, "w1", `[ "$(systemctl is-active kubelet)" = inactive ]`)
+
+	testenv.Contains(t, c.adoptInto(t), "name: w1", "/srv/overlay/kubelet.pem: /srv/overlay/kubelet-key.pem")
+	c.smoothly(t, "apply").says(t, "restarted overlay.service")
+
+	c.schedulesPod(t, "after")
+	c.on(t, "cp1", handKubectl, "get", "--raw", "/api/v1/nodes/w1/proxy/healthz") // verifies the kubelet's serving certificate
+	run(t, c.dir, "status").want(t, 0)
+	c.nothingToDo(t)
+}
+
 // restoresUnitsInPlace restores a snapshot on the existing hosts, and kills quorate on the way.
 func (c *cluster) restoresUnitsInPlace(t *testing.T) {
 	t.Helper()

@@ -12,7 +12,7 @@ import (
 func (s *Seen) expiredCertificates(id model.HostID) []fault {
 	now := time.Now()
 	for _, e := range s.ExpiriesOn(id, now) {
-		needed := e.Kind != observe.UserExpiry && e.Path != s.Goal.Layout.Kubelet.ServerPEM()
+		needed := e.Kind != observe.UserExpiry && e.Path != s.Facts[id].Inventory.Kubelet(s.Goal.Layout.Kubelet).ServerPEM()
 		if needed && now.After(e.NotAfter) {
 			return []fault{{problem: e.What + " " + e.When(now), fix: e.Fix, fails: func(p planned) bool { return p.Reboots }}}
 		}

@@ -10,7 +10,7 @@ find_dockershim() {
 $(echo "$kubelet_text" | sed -n 's/^EnvironmentFiles*=\([^ ]*\).*/\1/p' | xargs grep -hsv '^[[:space:]]*#' /dev/null "$@")" || true
 	! echo "$kubelet_text" | grep -oE '(container-runtime(-endpoint)?|containerRuntimeEndpoint)[^[:alnum:]/]+(remote|unix:|/)[^ ]*' |
 		grep -qv dockershim.sock || return 0
-	case $kubelet_text in *--network-plugin*) ;; *) [ -e /var/run/dockershim.sock ] || return 0 ;; esac
+	case $kubelet_text in *--network-plugin* | *--container-runtime=docker*) ;; *) [ -e /var/run/dockershim.sock ] || return 0 ;; esac
 	! dockershim=$(command -v docker) || return 0
 	dockershim=$(systemctl show -p ExecStart docker.service | sed -n 's,.* path=\([^ ]*/\).*,\1,p')docker # beside the daemon
 }

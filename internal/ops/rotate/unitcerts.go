@@ -48,7 +48,7 @@ func checkCertsInUse(ob *observe.Observation, keys []model.Key) (notes []string,
 
 // notReissued returns the paths of a service's certificates from these CAs that quorate does not manage.
 func notReissued(ob *observe.Observation, id model.HostID, keys []model.Key, s inventory.Service) (paths []string) {
-	kubelet := ob.Goal.Layout.Kubelet
+	kubelet := ob.Facts[id].Inventory.Kubelet(ob.Goal.Layout.Kubelet)
 	managed := append(lists.Map(ob.Goal.Host(id).Certs, func(c pki.Cert) string { return c.Path }), kubelet.Kubeconfig, kubelet.ClientPEM,
 		kubelet.ServerPEM())
 	if s.IsPod() && ob.Have.Hosts[id].KubeVIP.Running {

@@ -6,9 +6,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -52,6 +54,9 @@ func (s Service) String() string {
 
 // IsPod reports whether it is a static pod.
 func (s Service) IsPod() bool { return strings.HasPrefix(s.Name, podPrefix) }
+
+// IsUnit reports whether it is a systemd unit.
+func (s Service) IsUnit() bool { return s.Name != CNI && !s.IsPod() }
 
 // Paths returns the paths of the files that match.
 func (s Service) Paths(match func(File) bool) []string {
@@ -154,6 +159,37 @@ func (inv Inventory) Renewable() map[string]string {
 		}
 	}
 	return keys
+}
+
+// ExpiredOfOthers maps the expired certificates of the other services to their keys. It skips kubeconfigs, which may be a user's.
+func (inv Inventory) ExpiredOfOthers(now time.Time) map[string]string {
+	keys := map[string]string{}
+	for _, s := range inv.Others {
+		for _, cred := range s.Credentials {
+			cert, err := pki.First(cred.PEM)
+			expired := err == nil && now.After(cert.NotAfter)
+			if expired && !cred.InKubeconfig && IsPlain(cred.Path) && IsPlain(cred.Key) {
+				keys[cred.Path] = cred.Key
+			}
+		}
+	}
+	return keys
+}
+
+// Kubelet returns at with the link for the client certificate that the kubelet really rotates, which --cert-dir moves.
+func (inv Inventory) Kubelet(at layout.Kubelet) layout.Kubelet {
+	for _, cred := range inv.Components[model.Kubelet].Credentials {
+		if cred.Rotates() && cred.InKubeconfig && !cred.ForBootstrap && IsPlain(cred.Path) {
+			at.ClientPEM = cred.Path
+		}
+	}
+	return at
+}
+
+// Certificate returns the certificate that a service presents from a path, or nil.
+func (s Service) Certificate(path string) []byte {
+	cred, _ := lists.Find(s.Credentials, func(c Credential) bool { return c.Path == path })
+	return cred.PEM
 }
 
 // Rotates reports whether it is a certificate that the kubelet rotates.

@@ -181,7 +181,7 @@ func (h *hostExpiries) hasReplacedCA(cert []byte) bool {
 
 func (h *hostExpiries) kubelet() {
 	const approve = "find its CSR (`kubectl get csr`) and approve it; if there is none, "
-	at := h.Goal.Layout.Kubelet
+	at := h.facts.Inventory.Kubelet(h.Goal.Layout.Kubelet)
 	if c := h.facts.KubeletCert; c != nil {
 		e := Expiry{Kind: KubeletExpiry, Name: "kubelet-client", Path: at.ClientPEM, What: "the kubelet's client certificate",
 			Fix: "the kubelet should have rotated it by now: " + approve + "enable rotateCertificates"}

@@ -9,6 +9,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/revision"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -134,3 +135,6 @@ type Draining struct {
 
 // ErrBlocked means that the operator must act, and retrying does not help.
 var ErrBlocked = errors.New("blocked")
+
+// Kubelet returns the paths of the kubelet on the step's host.
+func (e Env) Kubelet() layout.Kubelet { return e.Inventory().Kubelet(e.Goal.Layout.Kubelet) }

@@ -23,16 +23,19 @@ func FirstKubeletCertificate(ctx context.Context, e Env, h *goal.Host) ([]host.F
 		return nil, err
 	}
 	// Kubernetes does not approve requests for serving certificates, and kubectl logs and exec would fail until someone does.
-	if h.Inputs.Spec.KubeletConfiguration["serverTLSBootstrap"] == true && len(e.KubeletServing) == 0 {
-		if err := IssueKubeletServing(ctx, e, h, e.Goal.Layout.Kubelet.ServerPEM()); err != nil {
+	serving, err := pki.First(e.KubeletServing)
+	expired := err == nil && time.Now().After(serving.NotAfter)
+	missing := h.Inputs.Spec.KubeletConfiguration["serverTLSBootstrap"] == true && len(e.KubeletServing) == 0
+	if expired || missing {
+		if err := IssueKubeletServing(ctx, e, h, e.Kubelet().ServerPEM()); err != nil {
 			return nil, err
 		}
 	}
-	return []host.File{first}, LinkKubeletCertificate(ctx, e, first, e.Goal.Layout.Kubelet.ClientPEM)
+	return []host.File{first}, LinkKubeletCertificate(ctx, e, first, e.Kubelet().ClientPEM)
 }
 
 func WriteKubeletServing(ctx context.Context, e Env, cert, key []byte) error {
-	return writeKubeletServing(ctx, e, cert, key, e.Goal.Layout.Kubelet.ServerPEM())
+	return writeKubeletServing(ctx, e, cert, key, e.Kubelet().ServerPEM())
 }
 
 // IssueKubeletServing issues a serving certificate, and points the kubelet's link for its current one to it.
@@ -62,7 +65,7 @@ func KubeletCertificate(e Env, h *goal.Host) (host.File, error) {
 	}
 	const lifetime = 365 * 24 * time.Hour
 	cert, key, err := pki.UserClient(*e.Shared, "system:node:"+h.Node.Name, []string{"system:nodes"}, lifetime, time.Now())
-	file, _ := component.KubeletClientFiles(e.Goal.Layout.Kubelet, cert, key)
+	file, _ := component.KubeletClientFiles(e.Kubelet(), cert, key)
 	return file, err
 }
 

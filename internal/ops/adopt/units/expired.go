@@ -17,14 +17,15 @@ func (c Cluster) Expired() bool {
 	})
 }
 
-// dropLeftovers discards failing units as leftovers, unless expired certificates could explain the failure. Even then, a failing kubelet
-// is kept only if its host is registered as a node.
+// dropLeftovers discards failing units as leftovers, unless expired certificates could explain the failure. Even then, a kubelet or
+// container runtime is kept only if its host is registered as a node.
 func (c *Cluster) dropLeftovers() {
 	expired := c.Expired()
 	for i, h := range c.Hosts {
 		node := c.isNode(h)
 		c.Hosts[i].Services = slices.DeleteFunc(h.Services, func(s Service) bool {
-			return s.fails && (!expired || s.Component == "kubelet" && !node)
+			runsPods := slices.Contains([]string{"kubelet", "dockerd", "containerd"}, s.Component)
+			return s.fails && (!expired || runsPods && !node)
 		})
 	}
 }

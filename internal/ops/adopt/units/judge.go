@@ -55,11 +55,11 @@ func (h Host) services(g *Findings) {
 	}
 }
 
-// stoppedKubelet reports a node whose kubelet was not found, for example because it waits for a unit that it requires.
+// stoppedKubelet reports a node whose kubelet is down, although no certificate has expired.
 func (c Cluster) stoppedKubelet(h Host, g *Findings) {
 	if c.isNode(h) && !h.runs(model.Kubelet) {
 		g.add(h.Name, "it is registered as a node, but no kubelet is running",
-			"the file omits its kubelet, and a worker altogether, so apply neither renews nor starts it: start it, and adopt again")
+			"quorate will not manage that kubelet, and leaves the host out of the file if it is only a worker: start it, and adopt again")
 	}
 }
 

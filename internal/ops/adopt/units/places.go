@@ -219,10 +219,15 @@ func (m *maker) keyOf(cert string) string {
 	return ""
 }
 
-// certificates records the certificates that components present, with their keys. Users' certificates are left out.
+// certificates records the certificates that components present, with their keys. If those have expired, it adds the expired ones of other
+// services, such as flanneld, without which no pod may start. Users' certificates are left out.
 func (m *maker) certificates() {
 	m.file.Spec.Adopted.Certificates = map[string]string{}
+	expired := m.Expired()
 	for _, h := range m.Hosts {
 		maps.Copy(m.file.Spec.Adopted.Certificates, h.uses.Renewable())
+		if expired {
+			maps.Copy(m.file.Spec.Adopted.Certificates, h.uses.ExpiredOfOthers(h.now))
+		}
 	}
 }

@@ -32,9 +32,18 @@ done <<END
 $L
 END
 )
-# Failing units get the PID 0. A running etcd may belong to another cluster, so it does not stand in for one that fails.
+# Like failing_units, for the enabled kubelet and container runtime. They stay inactive after a boot if a unit that they require fails.
+stopped_node_units() {
+	stopped=$(systemctl list-units --all --plain --no-legend --type=service --state=inactive,failed,activating | grep -o '^[A-Za-z0-9][^ ]*')
+	# shellcheck disable=SC2086
+	[ -z "$stopped" ] || systemctl show -p Id,ExecStart,UnitFileState $stopped | awk -v RS= '
+		function value(key) { return match($0, key "=[^ \n]+") ? substr($0, RSTART + length(key) + 1, RLENGTH - length(key) - 1) : "" }
+		{ name = value("path"); sub(/.*\//, "", name); sub(/-current$/, "", name) }
+		name ~ /^(kubelet|dockerd|containerd)$/ && value("UnitFileState") == "enabled" { print name, value("Id"), value("path") }'
+}
+# Units without a process get the PID 0. A running etcd may belong to another cluster, so it does not stand in for one that fails.
 R="$R
-$(failing_units | while read -r n u e; do
+$({ failing_units; stopped_node_units 2>/dev/null; } | sort -u | while read -r n u e; do
 	[ "$n" = etcd ] && running=" $u " || running="^$n "
 	echo "$R" | grep -q -e "$running" || echo "$n 0 $u $e"
 done)"

@@ -33,7 +33,7 @@ func cloneComponent(ctx context.Context, e remote.Env, r change.Request, v model
 	if err != nil {
 		return err
 	}
-	pair, unit, u, found := from.Pair, e.Goal.Layout.Service(v), from.Unit, withoutRequested(e, from.Files)
+	pair, unit, u, found := from.Pair, e.Goal.Layout.Service(v), from.Unit, withoutRequested(e.Goal.Layout.Kubelet, from.Files)
 	at := lists.Map(slices.Sorted(maps.Keys(found)), pair.Path)
 	have, _, err := remote.Gather(ctx, e.Host, slices.Concat(at, lists.Map(u.Written.Env, func(f edit.File) string { return f.Path })))
 	if err != nil {
@@ -68,7 +68,7 @@ func cloneComponent(ctx context.Context, e remote.Env, r change.Request, v model
 			strings.Join(left, ", "))
 	}
 	if keys := clone.CopiedKeys(files, *e.Shared); len(keys) > 0 {
-		e.Say("warning: %s: %s is a copy from %s, because its certificate is self-signed; replace both if this host needs its own", e.ID(),
+		e.Say("warning: %s: %s is a copy from %s, because its certificate looks like a CA's; replace both if this host needs its own", e.ID(),
 			strings.Join(keys, ", "), pair.From.Name)
 	}
 	protectCAKey(e, u.Unit, files)

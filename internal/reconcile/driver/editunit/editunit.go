@@ -123,7 +123,7 @@ func rejoin(ctx context.Context, e remote.Env) error {
 	if err != nil {
 		return err
 	}
-	_, current := component.KubeletClientFiles(e.Goal.Layout.Kubelet, nil, nil)
+	_, current := component.KubeletClientFiles(e.Kubelet(), nil, nil)
 	if rotates, err := remote.Sh(ctx, e, "check the kubelet's certificate", `[ ! -L "$1" ] || echo yes`, current); err != nil || rotates == "" {
 		return err
 	}

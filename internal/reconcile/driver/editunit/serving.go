@@ -7,6 +7,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/clone"
@@ -29,10 +30,10 @@ func firstServingCertificate(ctx context.Context, e remote.Env, u edit.Unit, fil
 }
 
 // withoutRequested leaves out the serving certificate that the original's kubelet has requested, which may be from another signer.
-func withoutRequested(e remote.Env, files map[string]clone.File) map[string]clone.File {
+func withoutRequested(at layout.Kubelet, files map[string]clone.File) map[string]clone.File {
 	files = maps.Clone(files)
-	maps.DeleteFunc(files, func(at string, _ clone.File) bool {
-		return path.Base(at) == path.Base(e.Goal.Layout.Kubelet.ServerPEM())
+	maps.DeleteFunc(files, func(file string, _ clone.File) bool {
+		return path.Base(file) == path.Base(at.ServerPEM())
 	})
 	return files
 }

@@ -160,6 +160,7 @@ func parse(answer host.Reply, at layout.Layout) (Facts, error) {
 	f.CheckPending = line("check-pending") == "yes"
 	f.Roll, f.Rolling = line("roll"), line("rolling") == "active"
 	f.ReadKubelet([]byte(frames["kubelet"]), time.Now())
+	f.readCertDir(at.Kubelet, time.Now())
 	f.Foreign, f.Addresses, f.Lacks = Lines(frames["foreign"]), cut(address, frames["address"]), Lines(frames["needs"])
 	f.Runtimes, f.Uses = service.Pairs(frames["runtimes"], " "), first(cut(endpoint, frames["uses"]))
 	f.HostsBlock, f.CloudInit = string(wholeLines(frames["hosts"])), line("cloud-init") == "yes"

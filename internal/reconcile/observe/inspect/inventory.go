@@ -1,7 +1,10 @@
 package inspect
 
 import (
+	"time"
+
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki/inventory"
 )
@@ -25,4 +28,16 @@ func (f *Facts) readInventory(answer host.Reply, at layout.Layout) {
 			f.Files[file.Path] = cert
 		}
 	}
+}
+
+// readCertDir takes the kubelet's certificates from the inventory, if they are not in the directory that the probe reads.
+func (f *Facts) readCertDir(usual layout.Kubelet, now time.Time) {
+	at := f.Inventory.Kubelet(usual)
+	if at.ClientPEM == usual.ClientPEM {
+		return
+	}
+
+	kubelet := f.Inventory.Components[model.Kubelet]
+	f.ReadKubelet(kubelet.Certificate(at.ClientPEM), now)
+	f.KubeletServing = kubelet.Certificate(at.ServerPEM())
 }

@@ -28,7 +28,7 @@ func reissueKubelet(ctx context.Context, e remote.Env, h *goal.Host) error {
 	if err := remote.Write(ctx, e, []host.File{file}); err != nil {
 		return err
 	}
-	return remote.LinkKubeletCertificate(ctx, e, file, e.Goal.Layout.Kubelet.ClientPEM)
+	return remote.LinkKubeletCertificate(ctx, e, file, e.Kubelet().ClientPEM)
 }
 
 // reissueKubeletServing does so for the serving certificate that it has requested with serverTLSBootstrap. A new request would need
@@ -37,7 +37,7 @@ func reissueKubeletServing(ctx context.Context, e remote.Env, h *goal.Host) erro
 	if !e.Shared.Replaced(e.KubeletServing) {
 		return nil
 	}
-	current := e.Goal.Layout.Kubelet.ServerPEM()
+	current := e.Kubelet().ServerPEM()
 	if err := checkWorkerCerts(*e.Shared, h, map[string]clone.File{current: {Text: e.KubeletServing}}); err != nil {
 		return err
 	}

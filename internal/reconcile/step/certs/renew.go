@@ -53,8 +53,7 @@ func (s Issue) renew(ctx context.Context, e remote.Env, h *goal.Host) error {
 	if err := remote.Exchange(ctx, e, exchanged, units); err != nil {
 		return err
 	}
-	reportOtherReaders(e, files)
-	return nil
+	return reviveOtherReaders(ctx, e, files)
 }
 
 // startupReaders returns the adopted units of a host, by the certificates and keys that they read only at startup.
@@ -74,13 +73,32 @@ func startupReaders(e remote.Env, h *goal.Host) map[string][]string {
 	return readers
 }
 
-// reportOtherReaders names the services that use a renewed certificate, and that quorate does not restart.
-func reportOtherReaders(e remote.Env, files []host.File) {
+// restartIfDown prints a word if it has restarted the unit.
+const restartIfDown = `case $(systemctl is-active "$1") in
+failed | activating) systemctl reset-failed -q "$1" 2>/dev/null || true; systemctl restart --no-block "$1"; echo restarted ;;
+esac`
+
+// reviveOtherReaders restarts the other services that use a renewed certificate, if they are failing. It only names those that run.
+func reviveOtherReaders(ctx context.Context, e remote.Env, files []host.File) error {
 	for _, s := range e.Inventory().Others {
-		for _, cred := range s.Credentials {
-			if slices.ContainsFunc(files, func(f host.File) bool { return f.Path == cred.Path }) {
-				e.Say("%s: %s uses the renewed %s, and was not restarted: make sure that it loads the new certificate", e.ID(), s, cred.Path)
+		cred, uses := lists.Find(s.Credentials, func(c inventory.Credential) bool {
+			return slices.ContainsFunc(files, func(f host.File) bool { return f.Path == c.Path })
+		})
+		if !uses {
+			continue
+		}
+
+		if s.IsUnit() {
+			restarted, err := remote.Sh(ctx, e, "restart "+s.Name+" if it is failing", restartIfDown, s.Name)
+			if err != nil {
+				return err
+			}
+			if restarted != "" {
+				e.Say("%s: restarted %s, which was failing and uses the renewed %s", e.ID(), s, cred.Path)
+				continue
 			}
 		}
+		e.Say("%s: %s uses the renewed %s, and was not restarted: make sure that it loads the new certificate", e.ID(), s, cred.Path)
 	}
+	return nil
 }

@@ -1,6 +1,11 @@
 package run
 
-import "quorate.dev/quorate/internal/model"
+import (
+	"errors"
+
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/step/precond"
+)
 
 var containerd = traits{
 	group:       foundation,
@@ -10,6 +15,21 @@ var containerd = traits{
 		if h.Components[model.Containerd].Disk.Is("") {
 			return s.AfterAPI(c)
 		}
+		if h.Origin == model.FoundUnits && !h.Runs(model.Containerd) && !precond.HasPods(s.Want) {
+			return s.requiredUnitsReady(c, h)
+		}
 		return nil
 	},
+}
+
+// requiredUnitsReady is the precondition for starting a hand-written unit of a runtime. That may require another unit, such as flanneld,
+// which needs its certificate and the control plane. systemd does not retry a start whose dependency has failed.
+func (s Step) requiredUnitsReady(c model.Cluster, h model.Host) error {
+	if !model.Same(h.Certs, s.Want.Certs) {
+		return errors.New("its certificates have not been issued yet")
+	}
+	if len(c.Serving()) == 0 {
+		return precond.NoAPI(c, " yet")
+	}
+	return nil
 }
