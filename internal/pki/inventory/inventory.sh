@@ -4,8 +4,9 @@ inventory() (
 	export LC_ALL=C
 	frame "inventory begin"; cat /etc/hosts
 
-	others=$(systemctl list-units --plain --no-legend --type=service --state=running,failed,activating |
-		awk '$1 ~ /^[A-Za-z0-9][^ ]*\.service$/ && $1 !~ /^(systemd-|quorate|user@|dbus|sshd?[.@])|getty/ { print $1 }')
+	# This includes inactive services whose start is queued, for example behind an etcd that cannot start.
+	others=$(systemctl list-units --plain --no-legend --type=service |
+		awk '$4 != "exited" && $1 ~ /^[A-Za-z0-9][^ ]*\.service$/ && $1 !~ /^(systemd-|quorate|user@|dbus|sshd?[.@])|getty/ { print $1 }')
 	for u in $others; do case " $* " in *" $u "*) ;; *) more="${more:-} $u" ;; esac; done
 	units=$(systemctl show -p Id,MainPID,WorkingDirectory,ExecStart,Environment,EnvironmentFiles,FragmentPath,DropInPaths "$@" ${more:-})
 	[ -n "$units" ] || exit 0
