@@ -132,7 +132,7 @@ func (c Cluster) check(ctx context.Context, o *objects, nodes []*node) []Result 
 			return
 		}
 		n.requests = append(o.requestsOf(nodes, i), o.endpointRequests(c.Seen, n)...)
-		if n.thorough && len(n.resolvers) > 0 {
+		if n.thorough && len(n.resolvers) > 0 && !o.cannotTestDNS(n) {
 			n.requests = append(n.requests, n.upstreamRequests()...)
 		}
 		if n.thorough && n.kubeletErr == nil {

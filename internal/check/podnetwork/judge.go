@@ -278,6 +278,9 @@ func (j judge) omissions(n *node, r *Result) {
 	} else if len(n.resolvers) == 0 && !n.noResolver {
 		r.Skipped = append(r.Skipped, "cluster DNS, because the kubelet's settings could not be read")
 	}
+	if j.cannotTestDNS(n) {
+		r.Skipped = append(r.Skipped, "the DNS Service, because the pod that was tested is one of its own, and hairpin mode is off")
+	}
 	// A connection would reach the user's application, and a firewall may block it on purpose.
 	if n.thorough && slices.ContainsFunc(j.services, hasNodePort) {
 		r.Skipped = append(r.Skipped, "node ports, because doctor does not connect to applications; test them from outside the cluster")

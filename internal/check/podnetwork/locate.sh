@@ -21,6 +21,14 @@ find_pod() {
 	done
 	return 1
 }
+
+# lacks_hairpin PID: its pod is on a bridge that does not send packets back to it. A bridge in promiscuous mode (flag 256) always does.
+lacks_hairpin() {
+	peer=$(nsenter -t "$1" -n ip -o link show dev eth0 | sed -n 's/^[0-9]*: eth0@if\([0-9]*\):.*/\1/p')
+	port=$(grep -lx "$peer" /sys/class/net/*/ifindex) || return 1
+	port=${port%/*}/brport
+	grep -qx 0 "$port/hairpin_mode" && [ $(($(cat "$port/bridge/flags") & 256)) = 0 ]
+}
 found=yes
 until find_pod "$@" 2>/dev/null; do
 	[ $((tries -= 1)) -ge 0 ] || { found=; break; }
@@ -31,6 +39,7 @@ if [ -n "$found" ]; then
 	frame "pid"; echo "$pid"
 	frame "addresses"; echo "$addresses"
 	frame "mtu"; nsenter -t "$pid" -n ip -o link show dev eth0 | sed -n 's/.* mtu \([0-9]*\) .*/\1/p'
+	frame "hairpin"; ! lacks_hairpin "$pid" 2>/dev/null || echo off
 	frame "resolv"; timeout 2 head -c 8192 "/proc/$pid/root/etc/resolv.conf" 2>/dev/null | grep -E '^(nameserver|search)[[:space:]]'
 fi
 

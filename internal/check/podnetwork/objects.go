@@ -99,6 +99,15 @@ func (o *objects) dnsPods() []corev1.Pod {
 	})
 }
 
+func (o *objects) isDNSPod(p corev1.Pod) bool {
+	return slices.ContainsFunc(o.dnsPods(), func(dns corev1.Pod) bool { return dns.Name == p.Name && dns.Namespace == p.Namespace })
+}
+
+// cannotTestDNS reports whether a node's requests come from a DNS pod that cannot reach itself through its Service. Other pods still can.
+func (o *objects) cannotTestDNS(n *node) bool {
+	return n.pod != nil && n.settings.Text("hairpin") == "off" && o.isDNSPod(*n.pod)
+}
+
 // hasPluginPods reports whether pods set up the pod network, so that it extends to new nodes automatically.
 func (o *objects) hasPluginPods() bool {
 	return slices.ContainsFunc(o.pods, kubeapi.IsNetworkPlugin)

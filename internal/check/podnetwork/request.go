@@ -80,6 +80,9 @@ func (o *objects) requestsOf(nodes []*node, i int) (all []request) {
 		all = append(all, request{kind: toService, to: netip.AddrPortFrom(clusterIP(s), dnsPort), data: "-",
 			what: "the Service " + s.Namespace + "/" + s.Name})
 	}
+	if o.cannotTestDNS(n) {
+		all = nil
+	}
 	all = append(all, request{kind: toAPI, to: netip.AddrPortFrom(api, apiPort), data: "-", what: "the API at " + api.String()})
 	peers := lists.Where(slices.Concat(nodes[i+1:], nodes[:i]), func(p *node) bool {
 		return p.pod != nil && (p.fresh || o.restriction(*p.pod, networking.PolicyTypeIngress) == "")
