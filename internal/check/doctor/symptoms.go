@@ -19,6 +19,10 @@ func explains(cause, c finding.Finding, after []string) bool {
 			(c.Check == "kube-proxy" && cause.Check == "addon/proxy")
 	case "forward":
 		return reports(func(l podnetwork.Loss) bool { return cause.Host == c.Host || cause.Host == string(l.To) })
+	case "certificates":
+		if cause.Level != finding.Error { // it is still valid, or only a user needs it
+			return false
+		}
 	case "checkpoint": // the kubelet is down
 		cause.Check = "service"
 	}
