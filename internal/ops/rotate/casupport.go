@@ -152,7 +152,7 @@ func otherFiles(ob *observe.Observation, id model.HostID, key model.Key) error {
 				continue
 			}
 			err := fmt.Errorf("%s on %s runs with --%s=%s, which quorate would not update", flag.of, id, flag.name, value)
-			if key == model.FrontProxyCA && at.PKI.FrontProxyCA == at.PKI.CA { // adopt records no other for hand-written units
+			if key == model.FrontProxyCA && at.PKI.FrontProxyCA == at.PKI.CA { // adopt may not have recorded it for hand-written units
 				err = fmt.Errorf("%w; if that is a separate CA, set spec.adopted.paths.frontProxyCA and frontProxyCAKey to its files", err)
 			}
 			return err

@@ -170,13 +170,32 @@ func (m *maker) pathsWithKeys(h Host) map[string]string {
 		paths["etcdCAKey"] = cmp.Or(m.keyOf(paths["etcdCA"]), m.keyOf(ca), beside(ca))
 	}
 
-	// Nothing is issued from the aggregation layer's CA, whose key is rarely kept, so the cluster CA stands in for it.
 	if ca := paths["ca"]; ca != "" {
 		paths["caKey"] = cmp.Or(m.keyOf(ca), beside(ca))
-		paths["frontProxyCA"] = ca
-		paths["frontProxyCAKey"] = paths["caKey"]
+		proxy := cmp.Or(m.frontProxyCA(), layout.Pair{Cert: ca, Key: paths["caKey"]})
+		paths["frontProxyCA"] = proxy.Cert
+		paths["frontProxyCAKey"] = proxy.Key
 	}
 	return paths
+}
+
+// frontProxyCA returns the aggregation layer's own CA, if all control plane nodes have it and its key at the same paths. Otherwise it
+// returns nothing, and the cluster CA stands in for it, because a missing key would rule out all renewals.
+func (m *maker) frontProxyCA() layout.Pair {
+	cert := path.Clean(m.first.flag("kube-apiserver", "requestheader-client-ca-file"))
+	text, key := m.first.certText(cert), m.keyOf(cert)
+	isClusterCA := bytes.Equal(text, m.first.certText(m.first.paths()["ca"]))
+	if text == nil || isClusterCA {
+		return layout.Pair{}
+	}
+
+	for _, h := range m.Hosts {
+		hasKey := slices.ContainsFunc(h.Keys, func(k Key) bool { return k.Path == key })
+		if h.runs(model.APIServer) && (!hasKey || !bytes.Equal(h.certText(cert), text)) {
+			return layout.Pair{}
+		}
+	}
+	return layout.Pair{Cert: cert, Key: key}
 }
 
 func (h Host) certText(path string) []byte {
