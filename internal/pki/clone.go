@@ -35,7 +35,7 @@ func Adding(addresses ...string) Another {
 type WrongCAError struct{ Issuer string }
 
 func (e WrongCAError) Error() string {
-	return fmt.Sprintf("it was issued by %s, whose key is not on any control plane node", e.Issuer)
+	return fmt.Sprintf("it was issued by %s, which is not one of the cluster's known CAs", e.Issuer)
 }
 
 // Like clones a certificate: the same subject in the same order, names, usages, key type, validity period and CA. The key is new,

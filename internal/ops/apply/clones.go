@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"quorate.dev/quorate/internal/config/feature"
 	"quorate.dev/quorate/internal/model"
@@ -84,5 +85,27 @@ func (c *Change) noteOtherServices(context.Context) {
 	for name, on := range hosts.All() {
 		c.note(fmt.Sprintf("%s on %s uses the cluster's CA or etcd, and is left alone: set it up on any new host that needs it, "+
 			"and update any server addresses in it", name, lists.Abridge(on, ", ", 5)))
+	}
+}
+
+// noteForeignCertificates names the certificates that quorate cannot issue for a clone of a host.
+func (c *Change) noteForeignCertificates(context.Context) {
+	ob := c.Seen
+	clones := lists.Where(ob.Goal.IDs(), func(id model.HostID) bool {
+		missing := func(v model.Component) bool {
+			return ob.Goal.Host(id).Services[v] != nil && ob.Have.At(id).Components[v].Disk.Is("")
+		}
+		return slices.ContainsFunc(inventory.Core, missing)
+	})
+	if !c.proceeds() || !ob.Goal.Layout.Origins.Cloned(model.APIServer) || len(clones) == 0 {
+		return
+	}
+
+	for _, e := range ob.Expiries(time.Now()) {
+		hasSameRole := func(id model.HostID) bool { return ob.Goal.Host(id).Node.ControlPlane == ob.Goal.Host(e.Host).Node.ControlPlane }
+		if needy := lists.Where(clones, hasSameRole); e.Foreign && len(needy) > 0 {
+			c.note(fmt.Sprintf("quorate cannot issue %s for %s, because its CA is not in spec.adopted.paths: put an equivalent certificate "+
+				"and its key there before you apply", plain.Line(e.Path), model.Join(needy, ", ")))
+		}
 	}
 }

@@ -66,6 +66,7 @@ var checks = []check{
 	{(*Change).checkRecoveryKey, nil},
 	{(*Change).checkHostPaths, []exemption{except("it removes only its own files", Leaving)}},
 	{(*Change).noteOtherServices, []exemption{withoutFile}},
+	{(*Change).noteForeignCertificates, []exemption{withoutFile}},
 	{(*Change).checkHostFaults, []exemption{emergencies, destruction}},
 	{(*Change).checkEvictions, []exemption{emergencies, destruction}},
 	{(*Change).checkNewHosts, []exemption{withoutFile, except("it must not wait for a host that is yet to be added", Recovering)}},

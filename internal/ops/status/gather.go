@@ -228,6 +228,7 @@ func (s *Status) certs(ob *observe.Observation, now time.Time) {
 			}
 			switch {
 			case there && err == nil && now.After(c.NotAfter):
+				c.Problem = cmp.Or(c.Problem, "expired on "+c.NotAfter.UTC().Format(time.DateOnly)) // another CA has issued it
 				expired = append(expired, c)
 			case c.Problem != "":
 				others = append(others, c)

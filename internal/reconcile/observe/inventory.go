@@ -4,11 +4,13 @@ import (
 	"crypto/x509"
 	"fmt"
 	"slices"
+	"time"
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/plain"
 )
 
@@ -81,6 +83,21 @@ func (h *hostExpiries) otherCAs() {
 				What: "the CA in " + path, Fix: "replace that file, and restart the components that use it: quorate does not manage it"})
 		}
 	}
+}
+
+// staysExpired names the expired certificates of hand-written units and other services that apply does not renew.
+func (o *Observation) staysExpired(now time.Time) []string {
+	if !o.Goal.Layout.Origins.Cloned(model.APIServer) {
+		return nil
+	}
+
+	var all finding.List
+	for _, e := range o.Expiries(now) {
+		if now.After(e.NotAfter) && (e.Foreign || e.Kind == ManualExpiry && e.renewal == renewManually) {
+			all.Add(finding.Finding{Host: string(e.Host), Problem: e.What + " " + e.When(now) + ", and apply does not renew it", Fix: e.Fix})
+		}
+	}
+	return lists.Map(all, finding.Finding.Summary)
 }
 
 // inventoryRisks reports the hosts that may use certificates which quorate does not know of.

@@ -21,7 +21,7 @@ import (
 func (o *Observation) Notes() []string {
 	return slices.Concat(o.MissingKeys(), o.NoEncryptionKey(), o.JoinedByOthers(), o.externalLBNotes(), o.formerEndpointClients(),
 		lists.Map(slices.Concat(o.rollRisks(), o.LostEtcdClients(), o.inventoryRisks()), Risk.Summary),
-		o.ExpiredKubeconfigs(time.Now()), o.proxyNotes())
+		o.ExpiredKubeconfigs(time.Now()), o.staysExpired(time.Now()), o.proxyNotes())
 }
 
 // ChangeNotes returns additional notes for a plan that has steps.
