@@ -77,10 +77,9 @@ func (s Shared) Like(found []byte, of Another, now time.Time) (certPEM, keyPEM [
 	if err != nil {
 		return nil, nil, err
 	}
-	if bytes.Equal(tmpl.RawSubject, cert.RawSubject) { // without two different identifiers, OpenSSL takes it for self-signed
-		tmpl.AuthorityKeyId = cert.SubjectKeyId
-		tmpl.SubjectKeyId = []byte(rand.Text()[:20])
-	}
+	// Without two different identifiers, OpenSSL takes a certificate for self-signed if it has its CA's subject, ignoring case and spaces.
+	tmpl.AuthorityKeyId = cert.SubjectKeyId
+	tmpl.SubjectKeyId = []byte(rand.Text()[:20])
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, cert, key.Public(), caKey)
 	if err != nil {
 		return nil, nil, err
