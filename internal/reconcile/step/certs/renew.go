@@ -2,6 +2,7 @@ package certs
 
 import (
 	"context"
+	_ "embed"
 	"maps"
 	"slices"
 	"time"
@@ -73,10 +74,8 @@ func startupReaders(e remote.Env, h *goal.Host) map[string][]string {
 	return readers
 }
 
-// restartIfDown prints a word if it has restarted the unit.
-const restartIfDown = `case $(systemctl is-active "$1") in
-failed | activating) systemctl reset-failed -q "$1" 2>/dev/null || true; systemctl restart --no-block "$1"; echo restarted ;;
-esac`
+//go:embed revive.sh
+var reviveScript string
 
 // reviveOtherReaders restarts the other services that use a renewed certificate, if they are failing. It only names those that run.
 func reviveOtherReaders(ctx context.Context, e remote.Env, files []host.File) error {
@@ -89,7 +88,7 @@ func reviveOtherReaders(ctx context.Context, e remote.Env, files []host.File) er
 		}
 
 		if s.IsUnit() {
-			restarted, err := remote.Sh(ctx, e, "restart "+s.Name+" if it is failing", restartIfDown, s.Name)
+			restarted, err := remote.Sh(ctx, e, "restart "+s.Name+" if it is failing", reviveScript, s.Name)
 			if err != nil {
 				return err
 			}
