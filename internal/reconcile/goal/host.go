@@ -1,6 +1,7 @@
 package goal
 
 import (
+	"cmp"
 	"fmt"
 
 	"quorate.dev/quorate/internal/artifact"
@@ -20,6 +21,7 @@ func (g *Goal) host(base component.Inputs, n topology.Node, seen HostTraits) (*H
 	if seen.ReadOnlyUsr {
 		in.Layout.Commands = in.Layout.OptCommands
 	}
+	in.Layout.Kubelet.ClientPEM = cmp.Or(seen.KubeletClient, in.Layout.Kubelet.ClientPEM)
 	of, _ := g.File.Host(n.Name)
 	in.OwnRuntime, in.RuntimeDropIns = of.CRISocket != "", seen.RuntimeDropIns
 	in.Layout, _ = in.Layout.WithRuntime(of.CRISocket)

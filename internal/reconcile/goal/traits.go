@@ -20,6 +20,8 @@ type HostTraits struct {
 	ReadOnlyUsr bool
 	// KubeletRoot is the root directory of a kubelet that has joined the cluster, or "".
 	KubeletRoot string
+	// KubeletClient is the link to an adopted kubelet's newest client certificate; "" for the layout's default.
+	KubeletClient string
 	// StreamModule is the path of nginx's stream module; "" for the layout's default.
 	StreamModule string
 	Interface    string // the network interface that has its internal address

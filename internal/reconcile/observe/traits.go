@@ -58,6 +58,9 @@ func Traits(file *spec.Cluster, facts map[model.HostID]inspect.Facts,
 		s.NamesLoopback = s.NamesLoopback || !queried // so that the first inspection covers a quorate-lb that may be there
 		s.NewMember = queried && f.Err == nil && (f.Bootstrapped || !f.Data && f.EtcdFlags == nil)
 		s.Blank, s.Certs = queried && (f.Blank() || f.Ours()), f.Files
+		if link := f.Inventory.Kubelet(at.Kubelet).ClientPEM; link != at.Kubelet.ClientPEM {
+			s.KubeletClient = link
+		}
 		if !at.Origins.Kubeadm() {
 			s.Renewable = f.Inventory.Renewable()
 		}
