@@ -147,6 +147,7 @@ type Host struct {
 	BackupTo         string           // desired state only: where the maintenance timer uploads complete backups
 	Certs            Known[Installed] // the leaf certificates; the digest covers their required contents
 	RenewalRestarts  ComponentSet     // observed state only: the working adopted units that restart when its certificates are issued
+	ExpiredCerts     bool             // observed state only: an adopted certificate that quorate can renew has expired
 	InterimCerts     bool             // desired state only: they have a previous address until its move is finished
 	Components       [NumComponents]ComponentState
 	Etcd             EtcdState

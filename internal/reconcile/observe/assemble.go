@@ -139,6 +139,7 @@ func assembleHost(h *model.Host, g *goal.Goal, o *Observation, id model.HostID, 
 	ignoreStockContainerd(h, want, f)
 	restartsForCerts(h, want, keys, f, now)
 	h.RenewalRestarts = renewalRestarts(want, keys, f, now)
+	h.ExpiredCerts = keys.Shared != nil && replacesExpired(want, keys, f, now)
 	keys.generationOf(h, want, id, f)
 	for at, to := range g.Links(want) {
 		if v, moves := want.MovedBy(path.Base(at)); moves && f.Links[at] != "" && f.Links[at] != to && h.Components[v].Disk.Not("") {

@@ -14,7 +14,8 @@ var expiredScenes = []scene{
 		ways: steptest.KubeadmOutside, adopted: true, then: []string{"expired all"}},
 	{name: "expired-by-hand", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", handmade: true, then: []string{"expired all"}},
 	{name: "expired-by-hand-stopped", made: "cp1|w1", file: "cp1|w1", handmade: true,
-		then: []string{"expired all", "certs w1", "stopped w1 *"}},
+		then: []string{"expired all", "lapsed w1", "stopped w1 *"}},
+	{name: "due-by-hand-stopped", made: "cp1|w1", file: "cp1|w1", handmade: true, then: []string{"certs w1", "stopped w1 *"}},
 }
 
 // expired expires all certificates, so that etcd's members reject each other and quorate.

@@ -252,6 +252,10 @@ func happens(c *model.Cluster, w model.Cluster, words []string) (dead []model.Ho
 		edit(func(h *model.Host) { h.Binaries = model.Is("other") })
 	case "certs":
 		edit(func(h *model.Host) { h.Certs = model.Invalid(h.Certs.Or(model.Installed{}).Digest) })
+	case "lapsed":
+		edit(func(h *model.Host) {
+			h.Certs, h.ExpiredCerts = model.Invalid(h.Certs.Or(model.Installed{}).Digest), true
+		})
 	case "expired":
 		expired(c)
 	case "foreign":

@@ -25,8 +25,8 @@ var containerd = traits{
 // requiredUnitsReady is the precondition for starting a hand-written unit of a runtime. That may require another unit, such as flanneld,
 // which needs its certificate and the control plane. systemd does not retry a start whose dependency has failed.
 func (s Step) requiredUnitsReady(c model.Cluster, h model.Host) error {
-	if !model.Same(h.Certs, s.Want.Certs) {
-		return errors.New("its certificates have not been issued yet")
+	if h.ExpiredCerts && !model.Same(h.Certs, s.Want.Certs) && precond.CanIssue(s.Host, c) == nil {
+		return errors.New("its expired certificates have not been renewed yet")
 	}
 	if len(c.Serving()) == 0 {
 		return precond.NoAPI(c, " yet")
