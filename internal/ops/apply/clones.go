@@ -102,7 +102,9 @@ func (c *Change) noteForeignCertificates(context.Context) {
 	}
 
 	for _, e := range ob.Expiries(time.Now()) {
-		hasSameRole := func(id model.HostID) bool { return ob.Goal.Host(id).Node.ControlPlane == ob.Goal.Host(e.Host).Node.ControlPlane }
+		hasSameRole := func(id model.HostID) bool {
+			return ob.Goal.Host(id).Node.ControlPlane == ob.Goal.Host(e.Host).Node.ControlPlane
+		}
 		if needy := lists.Where(clones, hasSameRole); e.Foreign && len(needy) > 0 {
 			c.note(fmt.Sprintf("quorate cannot issue %s for %s, because its CA is not in spec.adopted.paths: put an equivalent certificate "+
 				"and its key there before you apply", plain.Line(e.Path), model.Join(needy, ", ")))

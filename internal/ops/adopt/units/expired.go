@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/adopt/offline"
 )
@@ -27,6 +28,18 @@ func (c *Cluster) dropLeftovers() {
 			runsPods := slices.Contains([]string{"kubelet", "dockerd", "containerd"}, s.Component)
 			return s.fails && (!expired || runsPods && !node)
 		})
+	}
+}
+
+// findStoppedDockershims recognizes the kubelets that use Docker by default, and are down, so that they have no socket to show it.
+func (c *Cluster) findStoppedDockershims() {
+	for i, h := range c.Hosts {
+		kubelet, _ := h.Service("kubelet")
+		_, hasDocker := h.Service("dockerd")
+		usesDefault := !release.NoDockershim.In(c.Version) && kubelet.flags.One("container-runtime") != "remote"
+		if kubelet.fails && hasDocker && usesDefault {
+			c.Hosts[i].docker = true
+		}
 	}
 }
 

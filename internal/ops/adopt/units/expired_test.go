@@ -52,12 +52,13 @@ func TestStoppedUnitsCountOnNodesWithExpiredCertificates(t *testing.T) {
 		if tc.expired {
 			h.now = until.Add(time.Hour)
 		}
-		c := Cluster{Hosts: []Host{h}}
+		c := Cluster{Hosts: []Host{h}, Version: "v1.17.2"}
 		if tc.node {
 			c.Nodes = map[string]string{"10.0.0.21": "w1"}
 		}
 
 		c.dropLeftovers()
+		c.findStoppedDockershims()
 
 		kept := lists.Map(c.Hosts[0].Services, func(s Service) string { return s.Component })
 		if !slices.Equal(kept, tc.want) || c.Hosts[0].runs(model.Containerd) != (tc.want != nil) {

@@ -62,6 +62,7 @@ func Find(ctx context.Context, seeds []host.Host, caKey []byte, connect func(nam
 		}
 	}
 	c.dropLeftovers()
+	c.findStoppedDockershims()
 	c.dropUnrelatedEtcds()
 	for i, h := range c.Hosts {
 		if h.Address == "" {

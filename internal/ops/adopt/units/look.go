@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
@@ -49,6 +50,8 @@ type Host struct {
 	addresses []string
 	now       time.Time
 	by        string // the name under which quorate connected to it
+
+	frontProxy layout.Pair // see findFrontProxyCA
 }
 
 // Service is a systemd unit that runs one of the cluster's components.
@@ -161,6 +164,10 @@ func Inspect(ctx context.Context, h host.Host) Host {
 	}
 	out.readFiles(a)
 	if out.publicKey, err = out.findPublicKey(ctx, h); err != nil {
+		out.Problem = host.Reason(err, h.Name())
+		return out
+	}
+	if out.frontProxy, err = out.findFrontProxyCA(ctx, h); err != nil {
 		out.Problem = host.Reason(err, h.Name())
 	}
 	return out

@@ -129,21 +129,13 @@ func (m *maker) serviceCIDR() string {
 
 // program returns the name of a component's binary.
 func (h Host) program(v model.Component) string {
-	if v == model.Containerd && (h.docker || h.dockerIsStopped()) {
+	if v == model.Containerd && h.docker {
 		return "dockerd"
 	}
 	if v == model.Nginx {
 		return "nginx"
 	}
 	return v.String()
-}
-
-// dockerIsStopped reports whether a Docker without a process is the host's only container runtime.
-func (h Host) dockerIsStopped() bool {
-	docker, _ := h.Service("dockerd")
-	_, containerd := h.Service("containerd")
-	_, crio := h.Service("crio")
-	return docker.fails && !containerd && !crio
 }
 
 // runs reports whether the host runs a component. An nginx counts only if it is a load balancer, not a plain web server.

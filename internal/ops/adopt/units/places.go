@@ -179,25 +179,6 @@ func (m *maker) pathsWithKeys(h Host) map[string]string {
 	return paths
 }
 
-// frontProxyCA returns the aggregation layer's own CA, if all control plane nodes have it and its key at the same paths. Otherwise it
-// returns nothing, and the cluster CA stands in for it, because a missing key would rule out all renewals.
-func (m *maker) frontProxyCA() layout.Pair {
-	cert := path.Clean(m.first.flag("kube-apiserver", "requestheader-client-ca-file"))
-	text, key := m.first.certText(cert), m.keyOf(cert)
-	isClusterCA := bytes.Equal(text, m.first.certText(m.first.paths()["ca"]))
-	if text == nil || isClusterCA {
-		return layout.Pair{}
-	}
-
-	for _, h := range m.Hosts {
-		hasKey := slices.ContainsFunc(h.Keys, func(k Key) bool { return k.Path == key })
-		if h.runs(model.APIServer) && (!hasKey || !bytes.Equal(h.certText(cert), text)) {
-			return layout.Pair{}
-		}
-	}
-	return layout.Pair{Cert: cert, Key: key}
-}
-
 func (h Host) certText(path string) []byte {
 	cert, _ := lists.Find(h.Certs, func(c Certificate) bool { return c.Path == path })
 	return cert.text

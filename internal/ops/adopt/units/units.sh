@@ -26,7 +26,8 @@ R=$(while read -r f e; do
 	g=$(sed -nE 's/^(0::|[0-9]+:name=systemd:)//p' "/proc/$p/cgroup" 2>/dev/null | head -n 1)
 	case $g in *.service) g=${g##*/} ;; *) continue ;; esac
 	case " $seen " in *" $g "*) continue ;; esac
-	[ "$n $g" = "containerd docker.service" ] || seen="$seen $g" # dockerd is in that unit too
+	[ "$n $g" != "containerd docker.service" ] || continue # dockerd has started it
+	seen="$seen $g"
 	echo "$n $p $g $e $(base64 -w 0 2>/dev/null <"/proc/$p/cmdline")"
 done <<END
 $L
