@@ -80,9 +80,11 @@ func (o Host) PodReady(h model.Host) error {
 	return nil
 }
 
-// RuntimeReady requires a running container runtime, and the host's images.
+// RuntimeReady requires a running container runtime, and the host's images. A hand-written kubelet may use a runtime that quorate does
+// not observe, such as cri-dockerd.
 func (o Host) RuntimeReady(h model.Host) error {
-	if err := ContainerdRuns(h); err != nil {
+	unobserved := h.Origin == model.FoundUnits && o.Want.Components[model.Containerd].Disk.Or("") == ""
+	if err := ContainerdRuns(h); err != nil && !unobserved {
 		return err
 	}
 	if !model.Same(h.Images, o.Want.Images) {
