@@ -64,7 +64,7 @@ func testUnitsConventions(t *testing.T, c *cluster) {
 	c.expire(t, "cp1", cas, "/etc/kubernetes", "/srv/k8s", "/srv/agent")
 	c.expire(t, "w1", cas, "/etc/kubernetes")
 	c.powerCut(t)
-	c.smoothly(t, "apply")
+	c.smoothly(t, "apply").says(t, "and apply does not renew it")
 	c.schedulesPod(t, "renewed")
 	c.on(t, "cp1", "cd /etc/kubernetes/cert && openssl verify -CAfile ca.pem kubernetes.pem") // needs an authority key identifier
 	run(t, c.dir, "status").want(t, 1).says(t, "agent.service uses (/srv/agent/etcd.pem) expired")
@@ -236,19 +236,27 @@ printf '%s\n' '[Unit]' 'Before=containerd.service' '[Service]' 'Environment=CERT
 	'[Install]' 'RequiredBy=containerd.service' >overlay.service
 systemctl daemon-reload; systemctl enable -q --now overlay; systemctl restart kubelet`
 
+// ownFrontProxyCA gives the aggregation layer a CA of its own, from the next start of the API server.
+const ownFrontProxyCA = `set -e; cd /etc/kubernetes/cert
+openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj /CN=front-proxy -keyout front-key.pem -out front.pem
+openssl req -new -key proxy-client-key.pem -subj /CN=aggregator | openssl x509 -req -CA front.pem -CAkey front-key.pem -out proxy-client.pem
+sed -i "/requestheader-client-ca-file/s,ca.pem,front.pem," /etc/systemd/system/kube-apiserver.service`
+
 // testUnitsExpiredOverlay meets a cluster for the first time after a power cut, when an expired certificate keeps a kubelet inactive.
 func testUnitsExpiredOverlay(t *testing.T, c *cluster) {
 	c.foreign(t, "binary.sh")
 	c.on(t, "w1", requiredOverlay)
+	c.on(t, "cp1", ownFrontProxyCA)
 	c.schedulesPod(t, "before")
-	cas := []tls.Certificate{c.authority(t, "cp1", "/etc/kubernetes/cert/ca", ".pem", "-key.pem")}
+	cas := []tls.Certificate{c.authority(t, "cp1", "/etc/kubernetes/cert/ca", ".pem", "-key.pem"),
+		c.authority(t, "cp1", "/etc/kubernetes/cert/front", ".pem", "-key.pem")}
 	c.expire(t, "cp1", cas, "/etc/kubernetes")
 	c.expire(t, "w1", cas, "/etc/kubernetes", "/srv/overlay", "/opt/kubelet")
 	c.powerCut(t)
 	eventually(t, "etcd has begun", func() error { _, err := c.try(t.Context(), "cp1", "pidof etcd"); return err })
 	c.on(t, "w1", `[ "$(systemctl is-active kubelet)" = inactive ]`)
 
-	testenv.Contains(t, c.adoptInto(t), "name: w1", "/srv/overlay/kubelet.pem: /srv/overlay/kubelet-key.pem")
+	testenv.Contains(t, c.adoptInto(t), "name: w1", "/srv/overlay/kubelet.pem: /srv/overlay/kubelet-key.pem", "cert/front-key.pem")
 	c.smoothly(t, "apply").says(t, "restarted overlay.service")
 
 	c.schedulesPod(t, "after")

@@ -108,9 +108,10 @@ func TestVerdicts(t *testing.T) {
 		"DNS pod with hairpin": {func(j judge) { j.tested[0].pod = &j.pods[0] }, "a>dns", "a:E b: c:", "cluster DNS at"},
 		"DNS pod without hairpin": {func(j judge) { j.tested[0].pod, j.tested[0].settings = &j.pods[0], settings("hairpin", "off") },
 			"a>dns", "a:S b: c:", "hairpin mode is off"},
-		"other pod without hairpin": {func(j judge) { j.tested[0].settings = settings("hairpin", "off") }, "a>dns", "a:E b: c:", "cluster DNS at"},
-		"node ports":                {func(j judge) { j.tested[2].thorough, j.services[1].Spec.Ports[0].NodePort = true, 30053 }, "", "a: b: c:S", "node ports"},
-		"host lost":                 {func(j judge) { j.tested[2].pod, j.tested[2].err = nil, host.ErrUnreachable }, "", "a: b: c:U", ""},
+		"other pod without hairpin": {func(j judge) { j.tested[0].settings = settings("hairpin", "off") },
+			"a>dns", "a:E b: c:", "cluster DNS at"},
+		"node ports": {func(j judge) { j.tested[2].thorough, j.services[1].Spec.Ports[0].NodePort = true, 30053 }, "", "a: b: c:S", "node ports"},
+		"host lost":  {func(j judge) { j.tested[2].pod, j.tested[2].err = nil, host.ErrUnreachable }, "", "a: b: c:U", ""},
 	} {
 		j := healthy()
 		if c.change != nil {

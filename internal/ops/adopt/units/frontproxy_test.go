@@ -6,7 +6,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/edit"
-	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/pkitest"
 	"quorate.dev/quorate/internal/util/testenv"
@@ -23,7 +23,7 @@ func TestFrontProxyCAIsRecordedOnlyIfAllControlPlaneNodesCanUseIt(t *testing.T) 
 			testenv.CreateFile(t, own.Key, string(ca.Key), 0o600)
 			h.Keys = []Key{{Path: own.Key}}
 		}
-		h.frontProxy = testenv.Must(h.findFrontProxyCA(t.Context(), host.Local("local")))
+		h.frontProxy = testenv.Must(h.findFrontProxyCA(t.Context(), hosttest.Local("cp1")))
 		return h
 	}
 	proxy := keys.FrontProxyCA
