@@ -13,17 +13,17 @@ import (
 )
 
 func TestFrontProxyCAIsRecordedOnlyIfAllControlPlaneNodesCanUseIt(t *testing.T) {
-	keys, dir, now := pkitest.Keys(t), t.TempDir(), time.Now()
-	own := layout.Pair{Cert: dir + "/proxy.pem", Key: dir + "/proxy-key.pem"}
+	keys, cp, now := pkitest.Keys(t), hosttest.New("cp1"), time.Now()
+	own := layout.Pair{Cert: "/proxy.pem", Key: "/proxy-key.pem"}
 	flags := edit.ReadArguments([]string{"--client-ca-file=/ca.pem", "--requestheader-client-ca-file=" + own.Cert})
 	server := func(ca pki.Signer, now time.Time) Host {
 		h := Host{Services: []Service{{Component: "kube-apiserver", Unit: "kube-apiserver", flags: flags}}, now: now,
 			Certs: []Certificate{certificate("/ca.pem", keys.CA.Cert), certificate(own.Cert, ca.Cert)}}
 		if ca.Key != nil {
-			testenv.CreateFile(t, own.Key, string(ca.Key), 0o600)
+			cp.Put(own.Key, string(ca.Key))
 			h.Keys = []Key{{Path: own.Key}}
 		}
-		h.frontProxy = testenv.Must(h.findFrontProxyCA(t.Context(), hosttest.Local("cp1")))
+		h.frontProxy = testenv.Must(h.findFrontProxyCA(t.Context(), cp))
 		return h
 	}
 	proxy := keys.FrontProxyCA
