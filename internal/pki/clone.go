@@ -80,6 +80,9 @@ func (s Shared) Like(found []byte, of Another, now time.Time) (certPEM, keyPEM [
 	// Without two different identifiers, OpenSSL takes a certificate for self-signed if it has its CA's subject, ignoring case and spaces.
 	tmpl.AuthorityKeyId = cert.SubjectKeyId
 	tmpl.SubjectKeyId = []byte(rand.Text()[:20])
+	if len(cert.SubjectKeyId) == 0 { // the old certificate may identify its CA by serial number
+		tmpl.ExtraExtensions = lists.Where(old.Extensions, func(e pkix.Extension) bool { return e.Id.Equal(oidAuthorityKeyID) })
+	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, cert, key.Public(), caKey)
 	if err != nil {
 		return nil, nil, err
@@ -150,6 +153,9 @@ func namesFor(old *x509.Certificate, of Another) (dns []string, ips []net.IP) {
 	}
 	return dns, ips
 }
+
+// oidAuthorityKeyID is id-ce-authorityKeyIdentifier (RFC 5280, section 4.2.1.1).
+var oidAuthorityKeyID = asn1.ObjectIdentifier{2, 5, 29, 35}
 
 // oidCommonName is id-at-commonName (RFC 5280, appendix A.1).
 var oidCommonName = asn1.ObjectIdentifier{2, 5, 4, 3}

@@ -37,3 +37,28 @@ func TestOpenSSLAcceptsARenewedCertificateWithTheSubjectOfItsCA(t *testing.T) {
 		}
 	}
 }
+
+func TestOpenSSLAcceptsARenewedCertificateFromACAWithoutAKeyIdentifier(t *testing.T) {
+	dir := t.TempDir()
+	run := func(text string) {
+		script := exec.CommandContext(t.Context(), "sh", "-ec", text)
+		script.Dir = dir
+		if out, err := script.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	const verify = "openssl verify -CAfile ca.crt leaf.crt"
+	run(`printf '%s\n' basicConstraints=CA:true subjectKeyIdentifier=none authorityKeyIdentifier=none >ca.ext
+echo authorityKeyIdentifier=issuer:always >leaf.ext
+for name in ca leaf; do openssl req -new -newkey rsa:2048 -nodes -keyout $name.key -subj /CN=kubernetes -out $name.csr; done
+openssl x509 -req -in ca.csr -signkey ca.key -extfile ca.ext -out ca.crt
+openssl x509 -req -in leaf.csr -CA ca.crt -CAkey ca.key -set_serial 2 -extfile leaf.ext -out leaf.crt
+` + verify)
+	keys := pki.Shared{CA: pki.Signer{Cert: testenv.ReadFile(t, dir+"/ca.crt"), Key: testenv.ReadFile(t, dir+"/ca.key")}}
+
+	renewed, _, err := keys.Like(testenv.ReadFile(t, dir+"/leaf.crt"), pki.Same, time.Now())
+
+	testenv.Check(t, err)
+	testenv.CreateFile(t, dir+"/leaf.crt", string(renewed), 0o600)
+	run(verify)
+}
