@@ -97,9 +97,10 @@ func (r *Request) useKeys(e *engine.Engine, file *spec.Cluster) error {
 		bundle.Keys[at.PKI.CA.Key] = files.File{Text: e.CAKey()}
 	}
 	keys, err := bundle.Shared(at.PKI)
-	if _, saved := bundle.Keys[at.PKI.FrontProxyCA.Cert]; err != nil && !saved && at.Origins.Cloned(model.APIServer) {
-		err = fmt.Errorf("%w; if the backup is from before adopt recorded the front proxy CA, set frontProxyCA and frontProxyCAKey in "+
-			"spec.adopted.paths to the values of ca and caKey", err)
+	_, saved := bundle.Keys[at.PKI.FrontProxyCA.Cert]
+	if err != nil && !saved && at.Origins.Cloned(model.APIServer) && at.PKI.FrontProxyCA != at.PKI.CA {
+		err = fmt.Errorf("%w; if the backup is from before adopt recorded the front proxy CA, set spec.adopted.paths.frontProxyCA to %s "+
+			"and frontProxyCAKey to %s", err, at.PKI.CA.Cert, at.PKI.CA.Key)
 	}
 	if err != nil {
 		return fmt.Errorf("the keys of %s are not a complete set for this cluster file: %w", r.Snapshot, err)

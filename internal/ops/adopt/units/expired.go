@@ -31,13 +31,13 @@ func (c *Cluster) dropLeftovers() {
 	}
 }
 
-// findStoppedDockershims recognizes the kubelets that use Docker by default, and are down, so that they have no socket to show it.
+// findStoppedDockershims recognizes the kubelets that use Docker by default, but have no socket to show it because either is down.
 func (c *Cluster) findStoppedDockershims() {
 	for i, h := range c.Hosts {
-		kubelet, _ := h.Service("kubelet")
-		_, hasDocker := h.Service("dockerd")
+		kubelet, hasKubelet := h.Service("kubelet")
+		docker, hasDocker := h.Service("dockerd")
 		usesDefault := !release.NoDockershim.In(c.Version) && kubelet.flags.One("container-runtime") != "remote"
-		if kubelet.fails && hasDocker && usesDefault {
+		if hasKubelet && hasDocker && usesDefault && (kubelet.fails || docker.fails) {
 			c.Hosts[i].docker = true
 		}
 	}

@@ -82,7 +82,7 @@ func (o *Observer) Observe(ctx context.Context, only ...model.HostID) (*observe.
 		return nil, err
 	}
 	if len(only) == 0 {
-		if again := lists.Set(append(out.Late(), o.mistakenForAdopted(out.Goal)...)); len(again) > 0 {
+		if again := lists.Set(append(out.Late(), o.probedWrongly(out.Goal)...)); len(again) > 0 {
 			if out, err = o.observeOnce(ctx, again, wait); err != nil {
 				return nil, err
 			}
@@ -101,12 +101,16 @@ func (o *Observer) Observe(ctx context.Context, only ...model.HostID) (*observe.
 	return out, nil
 }
 
-// mistakenForAdopted returns the new machines that were probed as the adopted hosts whose names they have. That probe skips the files that
-// quorate manages.
-func (o *Observer) mistakenForAdopted(g *goal.Goal) []model.HostID {
+// probedWrongly returns the hosts whose probe has skipped files that the goal needs: new machines that were taken for the adopted hosts
+// whose names they have, and those whose kubelet keeps its certificates in a directory of its own.
+func (o *Observer) probedWrongly(g *goal.Goal) []model.HostID {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return lists.Where(g.IDs(), func(id model.HostID) bool { return o.probeGoal.Hosts[id].Origin.Found() && !g.Hosts[id].Origin.Found() })
+	return lists.Where(g.IDs(), func(id model.HostID) bool {
+		probed, is := o.probeGoal.Hosts[id], g.Hosts[id]
+		mistakenForAdopted := probed.Origin.Found() && !is.Origin.Found()
+		return mistakenForAdopted || probed.Inputs.Layout.Kubelet.ClientPEM != is.Inputs.Layout.Kubelet.ClientPEM
+	})
 }
 
 // Glance observes all hosts while steps are running. With hurry, it waits only briefly for any host; otherwise it limits only the wait

@@ -11,7 +11,9 @@ import (
 
 func TestOnlyEnabledDaemonsThatAreDownAreRevived(t *testing.T) {
 	const systemctl = `state=$2 kind=$3 enabled=$4
-systemctl() { case $1 in is-active) echo $state ;; show) echo Type=$kind ;; is-enabled) echo $enabled ;; restart) echo "$*" ;; esac; }
+systemctl() {
+	case $1 in is-active) echo $state ;; show) echo Type=$kind ;; is-enabled) [ $enabled = enabled ] ;; restart) echo "$*" ;; esac
+}
 `
 	for unit, want := range map[string]bool{
 		"failed notify enabled":      true,
