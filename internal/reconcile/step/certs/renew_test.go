@@ -12,7 +12,8 @@ import (
 func TestOnlyEnabledDaemonsThatAreDownAreRevived(t *testing.T) {
 	const systemctl = `state=$2 kind=$3 enabled=$4
 systemctl() {
-	case $1 in is-active) echo $state ;; show) echo Type=$kind ;; is-enabled) [ $enabled = enabled ] ;; restart) echo "$*" ;; esac
+	case $1 in is-active) echo $state ;; show) echo Type=$kind ;; restart) echo "$*" ;;
+	is-enabled) [ "$2" = -q ] || echo $enabled; [ $enabled != disabled ] ;; esac
 }
 `
 	for unit, want := range map[string]bool{
@@ -22,6 +23,7 @@ systemctl() {
 		"inactive simple enabled":    false,
 		"activating oneshot enabled": false,
 		"failed simple disabled":     false,
+		"failed simple static":       false,
 	} {
 		out, err := host.Output(t.Context(), host.Local("local"),
 			host.Script{Text: systemctl + reviveScript, Args: strings.Fields("agent.service " + unit)})
