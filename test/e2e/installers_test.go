@@ -147,6 +147,13 @@ func testInstallerCare(t *testing.T, c *cluster) {
 	c.podsWork(t, "cp2", "cp1", "cp3", "w1", "w2")
 }
 
+// leaveFrozenProcess does what an interrupted runc can do on a host with cgroup v1.
+const leaveFrozenProcess = `[ -d /sys/fs/cgroup/freezer ] || exit 0
+group=/sys/fs/cgroup/freezer/kubepods.slice/interrupted
+mkdir -p $group
+systemd-run -q sh -c "echo 0 >$group/cgroup.procs; echo FROZEN >$group/freezer.state; sleep 1000"
+until grep -q FROZEN $group/freezer.state; do sleep 0.1; done`
+
 // testInstallerReplace loses the first control plane node, replaces it, and shrinks to a node that the installer never saw.
 func testInstallerReplace(t *testing.T, c *cluster) {
 	before := c.workloadOf(t, "cp2", "w1")
@@ -160,10 +167,12 @@ func testInstallerReplace(t *testing.T, c *cluster) {
 	c.podsWork(t, "cp2", "cp3", "cp4", "w1", "w2")
 
 	c.power(t, "cp1", true)
+	c.on(t, "cp3", leaveFrozenProcess)
 	c.leaves(t, "cp3")
 	c.leaves(t, "cp4")
 	c.converge(t)
 	c.inStep(t, "cp2")
+	c.hasNone(t, "cp3", `cat /sys/fs/cgroup/freezer/kubepods.slice/interrupted/cgroup.procs 2>/dev/null; true`)
 	for _, h := range []string{"cp1", "cp3", "cp4"} {
 		c.hasNone(t, h, `ls -d /etc/etcd.env /etc/ssl/etcd/ssl /var/lib/etcd/member 2>/dev/null; pidof etcd; grep -rls 'PRIVATE KEY' \
 	/var/lib/quorate/kept | grep ca-key; true`)

@@ -161,6 +161,17 @@ pods() {
 	done
 }
 
+# thaw PID...: with cgroup v1, a frozen process outlives SIGKILL. runc leaves one behind if it is interrupted while it creates a container.
+thaw() {
+	for p; do
+		group=$(sed -n 's/^[0-9]*:freezer://p' /proc/$p/cgroup 2>/dev/null)
+		while [ "${group#*kubepods}" != "$group" ]; do
+			echo THAWED 2>/dev/null >"/sys/fs/cgroup/freezer$group/freezer.state"
+			group=${group%/*}
+		done
+	done
+}
+
 @FOUND@
 remove_pods() {
 	if [ -n "$crictl$dockershim" ] && { [ -n "$docker$dockershim" ] || systemctl is-active -q $containerd; }; then
@@ -171,11 +182,12 @@ remove_pods() {
 		[ -z "$all" ] || delete_pods $all >/dev/null 2>&1 || true
 	fi
 	[ "$mode" = clean ] || return 0
-	if managed_units | grep -qxF $containerd; then systemctl stop $containerd || die "$containerd does not stop"; fi
+	if managed_units | grep -xF $containerd >/dev/null; then systemctl stop $containerd || die "$containerd does not stop"; fi
 	for s in TERM KILL KILL; do
 		list=$(pods)
 		[ -n "$list" ] || return 0
 		kill -s $s $list 2>/dev/null
+		thaw $list
 		for i in 1 2 3 4 5 6 7 8 9 10; do
 			[ -n "$(pods)" ] || return 0
 			sleep 0.3

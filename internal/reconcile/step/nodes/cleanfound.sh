@@ -8,7 +8,7 @@ for f in admin super-admin kubelet bootstrap-kubelet controller-manager schedule
 
 # check_stoppable: exits if etcd or the pods could not be stopped. It runs before any component is stopped.
 check_stoppable() {
-	if [ "$mode" = clean ] && [ -z "${etcd_unit:-}" ] && ! managed_units | grep -qxF $etcd && systemctl is-active -q $etcd; then
+	if [ "$mode" = clean ] && [ -z "${etcd_unit:-}" ] && ! managed_units | grep -xF $etcd >/dev/null && systemctl is-active -q $etcd; then
 		die "$etcd, which quorate did not write, is still running: stop and disable it, then run the same command again"
 	fi
 	[ -z "$(pods)" ] || {
