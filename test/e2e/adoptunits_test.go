@@ -17,6 +17,9 @@ import (
 // empty. It then removes two of the three control plane nodes under traffic; on the remaining hosts, only references to them may change.
 func testAdoptUnits(t *testing.T, c *cluster) {
 	c.foreign(t, "binary.sh")
+	for _, host := range c.of("") { // a kubelet or controller manager would create this some seconds after its start
+		c.on(t, host, `mkdir -p /usr/libexec/kubernetes/kubelet-plugins/volume/exec`)
+	}
 	before := c.untouched(t)
 	r := c.runAdopt(t, "--name", "prod").want(t, 0)
 	r.says(t, "unit kube-etcd, active, enabled", "cp2: --advertise-address="+c.address(t, "cp2"), "anonymous requests are refused",
