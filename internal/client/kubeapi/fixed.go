@@ -32,6 +32,7 @@ type FixedServer struct {
 type EtcdClient struct {
 	Workload, Variable, URLs string
 	ConfigMap                string // namespace/name, if the value comes from one
+	Path                     string // of the workload in the API
 }
 
 // workload has only the fields that FixedServers needs, so that large lists are cheap to decode.
@@ -81,8 +82,9 @@ func (c *Client) FixedServers(ctx context.Context) (found []FixedServer, etcd []
 				return data
 			}
 			name := kind + " " + ns + "/" + w.Metadata.Name
+			path := "/apis/apps/v1/namespaces/" + ns + "/" + strings.ToLower(kind) + "s/" + w.Metadata.Name
 			for _, env := range slices.Concat(pod.InitContainers, pod.Containers) {
-				etcd = lists.Add(etcd, env.etcdClients(name, ns, configMap)...)
+				etcd = lists.Add(etcd, env.etcdClients(name, path, ns, configMap)...)
 				host, from := env.lookup(ServiceHostVar, pod.HostNetwork, configMap)
 				if host == "" || strings.Contains(host, "$(") {
 					continue
@@ -98,14 +100,14 @@ func (c *Client) FixedServers(ctx context.Context) (found []FixedServer, etcd []
 	return found, etcd, failed
 }
 
-func (e environment) etcdClients(workload, namespace string, configMap func(string) map[string]string) (found []EtcdClient) {
+func (e environment) etcdClients(workload, path, namespace string, configMap func(string) map[string]string) (found []EtcdClient) {
 	for _, v := range lists.Where(e.Env, func(v corev1.EnvVar) bool { return strings.Contains(v.Name, "ETCD") }) {
 		urls, from := e.lookup(v.Name, false, configMap)
 		if from != "" {
 			from = namespace + "/" + from
 		}
 		if strings.Contains(urls, "://") {
-			found = append(found, EtcdClient{workload, v.Name, urls, from})
+			found = append(found, EtcdClient{workload, v.Name, urls, from, path})
 		}
 	}
 	return found

@@ -167,6 +167,12 @@ func (g *Goal) IsLost(address string) bool {
 		!slices.ContainsFunc(g.IDs(), func(id model.HostID) bool { return g.Hosts[id].Node.Address == address })
 }
 
+// MemberURLs returns the client URLs of the desired etcd members, separated by commas.
+func (g *Goal) MemberURLs() string {
+	urls := lists.Map(g.Base.EtcdMembers, func(n topology.Node) string { return g.Layout.Etcd.ClientURL(n.Address) })
+	return strings.Join(urls, ",")
+}
+
 // movedServer reports whether clients use the address of one control plane node, and a restore or a move may have changed it.
 func (g *Goal) movedServer() bool {
 	return (g.restored || g.moving) && g.File.Spec.LoadBalancer.Kind == spec.NoBalancer || len(g.movedEndpoints()) > 0

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"quorate.dev/quorate/internal/client/etcd"
-	"quorate.dev/quorate/internal/config/topology"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/util/finding"
@@ -60,13 +59,12 @@ func (o *Observation) etcdClients(g *goal.Goal) (clients []model.FixedClient) {
 // LostEtcdClients reports the workloads that reach etcd only at the addresses of hosts that a restore has replaced.
 func (o *Observation) LostEtcdClients() (risks []Risk) {
 	mayServe := func(url string) bool { return !o.Goal.IsLost(etcd.HostOf(strings.TrimSpace(url))) }
-	members := lists.Map(o.Goal.Base.EtcdMembers, func(n topology.Node) string { return o.Goal.Layout.Etcd.ClientURL(n.Address) })
 
 	for _, w := range o.API.Workloads.Etcd {
 		if !slices.ContainsFunc(strings.Split(w.URLs, ","), mayServe) {
 			risks = append(risks, Risk{Urgent: true, Finding: finding.Finding{Level: finding.Error, Check: "etcd-clients",
 				Problem: w.Workload + " reaches etcd only at " + w.URLs + ", where the restored cluster has no member",
-				Fix:     "set " + w.Variable + " to " + strings.Join(members, ",") + " " + whereSet(w.ConfigMap)}})
+				Fix:     "set " + w.Variable + " to " + o.Goal.MemberURLs() + " " + whereSet(w.ConfigMap)}})
 		}
 	}
 	return risks

@@ -31,7 +31,7 @@ func fixedServers(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 		return "[{name: c, image: i, env: [{name: KUBERNETES_SERVICE_HOST, " + value + "}]}]"
 	}
 	create("/api/v1/namespaces/kube-system/configmaps", "api", "data: {KUBERNETES_SERVICE_HOST: 10.0.0.2, KUBERNETES_SERVICE_PORT: '6443', "+
-		"urls: 'https://10.0.0.2:2379'}")
+		`urls: 'https://10.0.0.2:2379', cni: '["https://10.0.0.2:2379", "https://10.0.0.2:23790"]'}`)
 	workload("daemonsets", "plugin", "", "containers: [{name: c, image: i, env: [{name: ETCD_CA, value: /ca}, "+
 		"{name: ETCD_ENDPOINTS, valueFrom: {configMapKeyRef: {name: api, key: urls}}}]}]")
 	workload("daemonsets", "init", "", "containers: [{name: d, image: i}], initContainers: "+env("value: 10.0.0.1"))
@@ -48,7 +48,15 @@ func fixedServers(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	if !slices.Equal(etcd, []kubeapi.EtcdClient{{Workload: "DaemonSet kube-system/plugin", Variable: "ETCD_ENDPOINTS",
-		URLs: "https://10.0.0.2:2379", ConfigMap: "kube-system/api"}}) {
-		t.Errorf("%+v", etcd)
+		URLs: "https://10.0.0.2:2379", ConfigMap: "kube-system/api", Path: "/apis/apps/v1/namespaces/kube-system/daemonsets/plugin"}}) {
+		t.Fatalf("%+v", etcd)
+	}
+
+	if err := c.SetEtcdURLs(ctx, etcd[0], "https://10.0.0.3:2379"); err != nil {
+		t.Fatal(err)
+	}
+	data, err := c.ConfigMap(ctx, "kube-system", "api")
+	if err != nil || data["urls"] != "https://10.0.0.3:2379" || data["cni"] != `["https://10.0.0.3:2379", "https://10.0.0.2:23790"]` {
+		t.Errorf("the edited ConfigMap: %v, %v", data, err)
 	}
 }

@@ -99,7 +99,8 @@ type PruneLost struct{ precond.Host }
 
 func (s PruneLost) About() plan.About {
 	return plan.About{Kind: "prune-lost", Host: s.ID, Title: "remove the lost hosts from the cluster",
-		Why: "deletes the Nodes of those that are no longer in the file, or were replaced by a new control plane node"}
+		Why: "deletes the Nodes of those that are no longer in the file, or were replaced by a new control plane node; " +
+			"if a workload's ConfigMap lists only lost etcd members, sets the new ones there and restarts the workload"}
 }
 
 func (s PruneLost) Need(c model.Cluster) error {
@@ -149,6 +150,9 @@ func (s PruneLost) Do(ctx context.Context, e remote.Env) error {
 		e.Say("no longer tracking %s, which may still have this cluster's keys and data: keep them off, or wipe them", strings.Join(names, ", "))
 	}
 	if err := c.PutDeparted(ctx, slices.DeleteFunc(departed, gone)); err != nil {
+		return err
+	}
+	if err := repointEtcdClients(ctx, e, c); err != nil {
 		return err
 	}
 	if err := c.PutCluster(ctx, e.Goal.Applied(), e.Source); err != nil {
