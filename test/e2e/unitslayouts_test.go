@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"crypto/tls"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -109,23 +108,6 @@ func testUnitsConventions(t *testing.T, c *cluster) {
 	c.schedulesPod(t, "shrunk")
 }
 
-// etcdClient reads etcd's URL from a ConfigMap, as a network plugin may. Its arguments are etcd's address and an image.
-const etcdClient = `{apiVersion: v1, kind: ConfigMap, metadata: {name: plugin}, data: {endpoints: "http://%s:2379"}}
----
-apiVersion: apps/v1
-kind: DaemonSet
-metadata: {name: plugin}
-spec:
-  selector: {matchLabels: {app: plugin}}
-  template:
-    metadata: {labels: {app: plugin}}
-    spec:
-      containers:
-        - name: agent
-          image: "%s"
-          env: [{name: ETCD_ENDPOINTS, valueFrom: {configMapKeyRef: {name: plugin, key: endpoints}}}]
-`
-
 // testUnitsPlainEtcd has an etcd without any flags, which listens on loopback without TLS. Its host lacks etcdutl.
 func testUnitsPlainEtcd(t *testing.T, c *cluster) {
 	t.Setenv("ETCD_DEFAULTS", "yes")
@@ -140,8 +122,6 @@ func testUnitsPlainEtcd(t *testing.T, c *cluster) {
 
 	c.restoresUnitsInPlace(t)
 	c.on(t, "cp1", handKubectl, "set", "env", "deployment/restored", "ETCD_URL=http://"+c.address(t, "cp1")+":2379")
-	c.pipe(t, "cp1", fmt.Sprintf(etcdClient, c.address(t, "cp1"), c.on(t, "w1", printPauseImage)), handKubectl+" apply -f -")
-	c.runs(t, "cp1", "plugin", 1, "w1")
 
 	b := c.startBucket(t)
 	c.backUpTo(t, b)
@@ -159,10 +139,6 @@ func testUnitsPlainEtcd(t *testing.T, c *cluster) {
 	c.pipe(t, "cp2", admin, "mkdir -p /root/.kube; cat >/root/.kube/config")
 	c.on(t, "cp2", handKubectl, "scale", "deployment", "restored", "--replicas=2")
 	c.runs(t, "cp2", "restored", 2, "w1")
-	eventually(t, "the plugin's pod has the new member", func() error {
-		_, err := c.try(t.Context(), "w1", "grep -qszxF ETCD_ENDPOINTS=http://"+c.address(t, "cp2")+":2379 /proc/[0-9]*/environ")
-		return err
-	})
 }
 
 // otherMember gives a member another unit name and another data directory.

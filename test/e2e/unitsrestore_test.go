@@ -13,6 +13,23 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
+// etcdClient reads etcd's URL from a ConfigMap, as a network plugin may. Its arguments are etcd's address and an image.
+const etcdClient = `{apiVersion: v1, kind: ConfigMap, metadata: {name: plugin}, data: {endpoints: "https://%s:2379"}}
+---
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {name: plugin}
+spec:
+  selector: {matchLabels: {app: plugin}}
+  template:
+    metadata: {labels: {app: plugin}}
+    spec:
+      containers:
+        - name: agent
+          image: "%s"
+          env: [{name: ETCD_ENDPOINTS, valueFrom: {configMapKeyRef: {name: plugin, key: endpoints}}}]
+`
+
 // testUnitsRestore loses the only control plane node of a cluster of hand-written units, twice. The first restore is from a
 // snapshot onto a machine with another name and address, and is killed twice. The second is from a bucket onto a reinstalled
 // machine with the name of the adopted host.
@@ -29,6 +46,8 @@ func testUnitsRestore(t *testing.T, c *cluster) {
 	c.on(t, "cp1", handKubectl, "create", "secret", "generic", "precious", "--from-literal=word=quorum")
 	c.runs(t, "cp1", "web", 1, "w1")
 	admin, pods := c.on(t, "cp1", "cat /root/.kube/config"), c.on(t, "w1", "pidof pause")
+	c.pipe(t, "cp1", fmt.Sprintf(etcdClient, c.address(t, "cp1"), image), handKubectl+" apply -f -")
+	c.runs(t, "cp1", "plugin", 1, "w1")
 	c.saveWithKeys(t, "backup.db")
 	restore := []string{"etcd", "restore", "backup.db", "--yes", "-f", c.File}
 
@@ -40,7 +59,11 @@ func testUnitsRestore(t *testing.T, c *cluster) {
 	c.apply(t).want(t, 3).says(t, "quorate etcd restore")
 	c.beginTo(t, restore[:3]...).killedAfter(t, "swap-data")
 	c.apply(t).want(t, 1).says(t, "run the same restore command again")
-	t.Log(run(t, c.dir, restore...).want(t, 0).out)
+	restored := run(t, c.dir, restore...).want(t, 0)
+	t.Log(restored.out)
+	if strings.Contains(restored.out+restored.err, "reaches etcd only at") {
+		t.Error("the restore warns of a workload that it has updated")
+	}
 	c.unitsRestored(t, "cp2", admin, pods)
 
 	b := c.startBucket(t)
@@ -72,6 +95,10 @@ grep -q precious /data/k8s/kube-apiserver/audit.log && /opt/k8s/bin/kubectl logs
 			return fmt.Errorf("it was last renewed at %s", at)
 		}
 		return nil
+	})
+	eventually(t, "the plugin's pod has the new member", func() error {
+		_, err := c.try(t.Context(), "w1", "grep -qszxF ETCD_ENDPOINTS=https://"+c.address(t, node)+":2379 /proc/[0-9]*/environ")
+		return err
 	})
 	c.on(t, node, handKubectl, "create", "deployment", "after-"+node, "--image="+c.on(t, node, handKubectl, "get", "deployment", "web", "-o",
 		"jsonpath={..image}"))

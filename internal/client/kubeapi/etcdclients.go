@@ -10,27 +10,46 @@ import (
 	"k8s.io/client-go/util/retry"
 )
 
-// SetEtcdURLs replaces a workload's URLs in every key of its ConfigMap, with one write. Another key may repeat them, such as a CNI
-// configuration.
-func (c *Client) SetEtcdURLs(ctx context.Context, w EtcdClient, urls string) error {
+// recoveryAnnotation holds the ID of the recovery that has changed the etcd URLs in a ConfigMap.
+const recoveryAnnotation = "quorate.dev/etcd-recovery"
+
+const urlWithPort = `https?://(\[[0-9A-Fa-f:]+\]|[\w.-]+):\d+`
+
+var urlList = regexp.MustCompile(urlWithPort + `(\s*,\s*` + urlWithPort + `)*`)
+
+// SetEtcdURLs replaces a workload's list of URLs in every key of its ConfigMap, because another key may repeat it, such as a CNI
+// configuration. It reports whether this recovery has changed the ConfigMap, now or earlier.
+func (c *Client) SetEtcdURLs(ctx context.Context, w EtcdClient, urls, recovery string) (changed bool, err error) {
 	namespace, name, _ := strings.Cut(w.ConfigMap, "/")
 	path := "/api/v1/namespaces/" + namespace + "/configmaps/" + name
-	old, err := regexp.Compile(regexp.QuoteMeta(strings.TrimSpace(w.URLs)) + `\b`) // not the start of a longer port
-	if err != nil {
-		return err
+	replace := func(list string) string {
+		if list == strings.TrimSpace(w.URLs) {
+			return urls
+		}
+		return list
 	}
 
-	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
+	err = retry.RetryOnConflict(retry.DefaultRetry, func() error {
 		var m corev1.ConfigMap
 		if err := c.get(ctx, path, &m); err != nil {
 			return err
 		}
 
+		edits := map[string]string{}
 		for key, text := range m.Data {
-			m.Data[key] = old.ReplaceAllLiteralString(text, urls)
+			if edited := urlList.ReplaceAllStringFunc(text, replace); edited != text {
+				edits[key] = edited
+			}
 		}
-		return c.MergePatch(ctx, path, map[string]any{"metadata": map[string]any{"resourceVersion": m.ResourceVersion}, "data": m.Data})
+		changed = len(edits) > 0 || m.Annotations[recoveryAnnotation] == recovery
+		if len(edits) == 0 {
+			return nil
+		}
+
+		metadata := map[string]any{"resourceVersion": m.ResourceVersion, "annotations": map[string]string{recoveryAnnotation: recovery}}
+		return c.MergePatch(ctx, path, map[string]any{"metadata": metadata, "data": edits})
 	})
+	return changed, err
 }
 
 // RolloutRestart has a workload's controller replace its pods according to its update strategy, as kubectl does.

@@ -141,7 +141,8 @@ func (s Survey) notRestored() (notes []string) {
 	from, _ := g.SavedHost(model.APIServer)
 	for _, name := range from.Others {
 		if name == inventory.CNI {
-			notes = append(notes, "The network plugin's access to etcd or the API, if it uses the address of a lost host: update that afterwards.")
+			notes = append(notes, "The network plugin's access to etcd or the API, if it uses the address of a lost host: update that afterwards, "+
+				"unless the restore reports that it has done so.")
 			continue
 		}
 		notes = append(notes, fmt.Sprintf("%s of %s, which uses the cluster's CA or etcd: its unit and certificates are in the archive of keys.",

@@ -56,16 +56,26 @@ func nameLostClusters(facts map[model.HostID]inspect.Facts) {
 // from the restored data. Their Nodes are still Ready there, and have addresses and pod CIDRs that new hosts may need.
 func (o *Observation) HideLost() {
 	for _, f := range o.Facts {
-		r := f.Recovery
-		if r == nil || len(r.NewHosts) == 0 || r.Pruned || f.DataOf != r.ID {
+		if !awaitsPruning(f) {
 			continue
 		}
+		r := f.Recovery
 		responds := func(id model.HostID) bool { f, queried := o.Facts[id]; return queried && f.Err == nil }
 		lost := o.Goal.Lost(r.NewHosts, o.API.Departed, responds)
 		o.API.Departed = lists.Where(o.API.Departed, func(d kubeapi.Departed) bool { return responds(model.HostID(d.Name)) })
 		o.API.Elsewhere = nil
 		maps.DeleteFunc(o.API.Nodes, func(_ model.HostID, n kubeapi.NodeStatus) bool { return lost(n) })
 	}
+}
+
+// AwaitsPruning reports whether the data of a restore onto new hosts still refers to the lost ones.
+func (o *Observation) AwaitsPruning() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(o.Facts)), awaitsPruning)
+}
+
+func awaitsPruning(f inspect.Facts) bool {
+	r := f.Recovery
+	return r != nil && len(r.NewHosts) > 0 && !r.Pruned && f.DataOf == r.ID
 }
 
 // restoredOn reports whether an etcd host has taken part in a restore onto new hosts, and the addresses that it blocks.

@@ -31,7 +31,8 @@ func fixedServers(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 		return "[{name: c, image: i, env: [{name: KUBERNETES_SERVICE_HOST, " + value + "}]}]"
 	}
 	create("/api/v1/namespaces/kube-system/configmaps", "api", "data: {KUBERNETES_SERVICE_HOST: 10.0.0.2, KUBERNETES_SERVICE_PORT: '6443', "+
-		`urls: 'https://10.0.0.2:2379', cni: '["https://10.0.0.2:2379", "https://10.0.0.2:23790"]'}`)
+		`urls: 'https://10.0.0.2:2379', cni: '["https://10.0.0.2:2379", "https://10.0.0.2:23790"]', `+
+		"longer: 'https://10.0.0.2:2379, https://[fd00::1]:2379'}")
 	workload("daemonsets", "plugin", "", "containers: [{name: c, image: i, env: [{name: ETCD_CA, value: /ca}, "+
 		"{name: ETCD_ENDPOINTS, valueFrom: {configMapKeyRef: {name: api, key: urls}}}]}]")
 	workload("daemonsets", "init", "", "containers: [{name: d, image: i}], initContainers: "+env("value: 10.0.0.1"))
@@ -52,11 +53,17 @@ func fixedServers(ctx context.Context, t *testing.T, c *kubeapi.Client) {
 		t.Fatalf("%+v", etcd)
 	}
 
-	if err := c.SetEtcdURLs(ctx, etcd[0], "https://10.0.0.3:2379"); err != nil {
-		t.Fatal(err)
+	for _, try := range []struct {
+		recovery string
+		want     bool
+	}{{"first", true}, {"first", true}, {"later", false}} {
+		if changed, err := c.SetEtcdURLs(ctx, etcd[0], "https://10.0.0.3:2379", try.recovery); changed != try.want || err != nil {
+			t.Errorf("changed by the %s recovery: %v, %v", try.recovery, changed, err)
+		}
 	}
 	data, err := c.ConfigMap(ctx, "kube-system", "api")
-	if err != nil || data["urls"] != "https://10.0.0.3:2379" || data["cni"] != `["https://10.0.0.3:2379", "https://10.0.0.2:23790"]` {
+	edited := data["urls"] == "https://10.0.0.3:2379" && data["cni"] == `["https://10.0.0.3:2379", "https://10.0.0.2:23790"]`
+	if err != nil || !edited || data["longer"] != "https://10.0.0.2:2379, https://[fd00::1]:2379" {
 		t.Errorf("the edited ConfigMap: %v, %v", data, err)
 	}
 }

@@ -50,7 +50,7 @@ func (o *Observer) queryAPI(ctx context.Context, ob *observe.Observation, shared
 				return err
 			}
 			if err = read(limited, &v, c, ob, *shared); err == nil {
-				v.Workloads = o.workloads(ctx, c)
+				v.Workloads = o.workloads(ctx, c, ob.AwaitsPruning())
 			}
 			return err
 		}()

@@ -12,8 +12,9 @@ import (
 // workloadsMaxAge is how long a search of all workloads is reused: a run observes every second or so, and the lists can be large.
 const workloadsMaxAge = time.Minute
 
-// workloads returns the fixed server addresses of workloads. A failure does not affect the rest of the observation.
-func (o *Observer) workloads(ctx context.Context, c *kubeapi.Client) observe.Workloads {
+// workloads returns the fixed server addresses of workloads. A failure does not affect the rest of the observation. The result
+// is not reused if a step is about to change it.
+func (o *Observer) workloads(ctx context.Context, c *kubeapi.Client, aboutToChange bool) observe.Workloads {
 	o.mu.Lock()
 	last, fresh := o.searched, time.Since(o.searchedAt) < workloadsMaxAge
 	o.mu.Unlock()
@@ -26,6 +27,10 @@ func (o *Observer) workloads(ctx context.Context, c *kubeapi.Client) observe.Wor
 	wg.Go(func() { last.Fixed, last.Etcd, last.Err = c.FixedServers(ctx) })
 	last.DNSNodes, _ = c.ReadyOn(ctx, "kube-system", observe.DNSPods) // if they cannot be listed, a plan says nothing about them
 	wg.Wait()
+	if aboutToChange {
+		return last
+	}
+
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.searched, o.searchedAt = last, time.Now()

@@ -23,27 +23,35 @@ func repointEtcdClients(ctx context.Context, e remote.Env, c *kubeapi.Client) er
 		e.Say("warning: could not check all workloads for the addresses of lost etcd members: %v", err)
 	}
 
-	members := e.Goal.MemberURLs()
 	for _, w := range clients {
-		if !needsRepointing(e.Goal, w) {
-			continue
+		if mayNeedRepointing(e.Goal, w) {
+			repoint(ctx, e, c, w)
 		}
-		if err := c.SetEtcdURLs(ctx, w, members); err != nil {
-			e.Say("warning: could not set the new etcd members in ConfigMap %s: %v", w.ConfigMap, err)
-			continue
-		}
-		if err := c.RolloutRestart(ctx, w.Path); err != nil {
-			e.Say("warning: ConfigMap %s has the new etcd members, but %s could not be restarted: %v; delete its pods", w.ConfigMap, w.Workload, err)
-			continue
-		}
-		e.Say("ConfigMap %s now has the etcd members %s, and a rolling restart of %s is requested; update your own manifests too",
-			w.ConfigMap, members, w.Workload)
 	}
 	return ctx.Err()
 }
 
-// needsRepointing also holds for a ConfigMap that already has the new members: an interrupted run may not have restarted its workloads.
-func needsRepointing(g *goal.Goal, w kubeapi.EtcdClient) bool {
+func repoint(ctx context.Context, e remote.Env, c *kubeapi.Client, w kubeapi.EtcdClient) {
+	changed, err := c.SetEtcdURLs(ctx, w, e.Goal.MemberURLs(), e.Recovery.ID)
+	if err != nil {
+		e.Say("warning: could not update the etcd members in the ConfigMap %s: %v", w.ConfigMap, err)
+		return
+	}
+	if !changed {
+		return
+	}
+
+	updated := "updated the etcd members in the ConfigMap " + w.ConfigMap
+	if err := c.RolloutRestart(ctx, w.Path); err != nil {
+		e.Say("warning: %s, but could not restart %s: %v; delete its pods, and update your own manifests", updated, w.Workload, err)
+		return
+	}
+	e.Say("%s, and requested a restart of %s; update your own manifests too, and delete any pods that its controller does not replace",
+		updated, w.Workload)
+}
+
+// mayNeedRepointing also holds for a ConfigMap that already has the new members: an interrupted run may not have restarted its workloads.
+func mayNeedRepointing(g *goal.Goal, w kubeapi.EtcdClient) bool {
 	isOther := func(url string) bool {
 		url = strings.TrimSpace(url)
 		address := etcd.HostOf(url)

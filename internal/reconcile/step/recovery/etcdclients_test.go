@@ -26,7 +26,7 @@ func TestWhichEtcdClientsAreRepointed(t *testing.T) {
 		{"an etcd elsewhere", "https://192.0.2.99:2379", "a/b", false},
 		{"no ConfigMap", "https://192.0.2.77:2379", "", false},
 	} {
-		if got := needsRepointing(g, kubeapi.EtcdClient{URLs: c.urls, ConfigMap: c.configMap}); got != c.want {
+		if got := mayNeedRepointing(g, kubeapi.EtcdClient{URLs: c.urls, ConfigMap: c.configMap}); got != c.want {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}
 	}

@@ -100,7 +100,7 @@ type PruneLost struct{ precond.Host }
 func (s PruneLost) About() plan.About {
 	return plan.About{Kind: "prune-lost", Host: s.ID, Title: "remove the lost hosts from the cluster",
 		Why: "deletes the Nodes of those that are no longer in the file, or were replaced by a new control plane node; " +
-			"if a workload's ConfigMap lists only lost etcd members, sets the new ones there and restarts the workload"}
+			"if a workload's ConfigMap lists only lost etcd members, replaces them and restarts the workload"}
 }
 
 func (s PruneLost) Need(c model.Cluster) error {
