@@ -83,3 +83,14 @@ func TestWorkloads(t *testing.T) {
 		t.Error(r.Text())
 	}
 }
+
+func TestFencedHostIsNotAStaleReference(t *testing.T) {
+	c := prod()
+	c.Gone, c.Fence = map[string]string{"10.0.0.13": "cp3"}, "/fence"
+	mentions := []Mention{{Host: "cp1", Kind: Unit, Place: "/fence", Name: "10.0.0.13"},
+		{Host: "cp1", Kind: Unit, Place: "/a", Name: "10.0.0.13"}}
+
+	if got := Evaluate(c, mentions, nil).Refs; len(got) != 1 || got[0].Place != "/a" {
+		t.Errorf("%+v", got)
+	}
+}

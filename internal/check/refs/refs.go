@@ -67,6 +67,7 @@ type Cluster struct {
 	Networks []netip.Prefix     // the pod and Service CIDRs
 	CA       []byte             // its CA certificate as DER, or nil if unknown
 	Own      map[[2]string]bool // files that quorate writes, by host and path
+	Fence    string             // the file that blocks lost hosts from etcd, and so names them on purpose
 	// Issued has the SANs with which apply would issue a certificate, by host and path. It omits those that apply only renews.
 	Issued map[[2]string][]string
 
@@ -136,7 +137,8 @@ func (c Cluster) stale(m Mention) string {
 		a = a.Unmap()
 		name = a.String()
 	}
-	if c.Live[name] || name == "" || name == "localhost" {
+	isFenced := c.Fence != "" && m.Place == c.Fence
+	if c.Live[name] || name == "" || name == "localhost" || isFenced {
 		return ""
 	}
 	inside := func(p netip.Prefix) bool { return p.Contains(a) }

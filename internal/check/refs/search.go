@@ -66,8 +66,8 @@ func (s Search) Gone(ob *observe.Observation) map[string]string {
 func (s Search) cluster(ob *observe.Observation, gone map[string]string) Cluster {
 	at := goal.LayoutOf(s.File)
 	c := Cluster{Endpoint: s.File.Spec.ControlPlaneEndpoint, Gone: gone, Live: map[string]bool{}, Own: map[[2]string]bool{},
-		Issued: map[[2]string][]string{},
-		Ports:  map[string]bool{at.APIServer.Port: true, at.Etcd.ClientPort: true, at.Etcd.PeerPort: true}}
+		Issued: map[[2]string][]string{}, Fence: at.Own.Fence,
+		Ports: map[string]bool{at.APIServer.Port: true, at.Etcd.ClientPort: true, at.Etcd.PeerPort: true}}
 	c.Gone, c.Declared, c.EtcdClientPort, c.EtcdPeerPort = maps.Clone(gone), map[string]bool{}, at.Etcd.ClientPort, at.Etcd.PeerPort
 	for name := range s.File.FoundAndGone() {
 		c.Gone[name] = name
