@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
+	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 )
@@ -79,4 +80,25 @@ func TestTransferIsFollowedToItsEnd(t *testing.T) {
 			t.Errorf("%d bytes were reported after %s", last, took)
 		}
 	})
+}
+
+// The only member loses quorum while a second one joins as a voter. By the time it serves again, its list of members is outdated.
+func TestWaitEndsAlthoughTheFilesBecomeOutdated(t *testing.T) {
+	want := model.Host{Roles: model.EtcdHost, Reached: model.Is(true),
+		Etcd: model.EtcdState{Member: model.Is(model.Voter), Healthy: model.Is(true), Data: model.Is(true), Bootstrapped: model.Is(true)}}
+	want.Components[model.Etcd] = model.ComponentState{Disk: model.Is(service.AsFound), Running: model.Is(service.AsFound)}
+	have, member := model.New("prod"), want
+	member.Etcd.Healthy = model.Is(false)
+	have.Put("cp1", member)
+	wait := New(precond.Host{ID: "cp1", Want: &want}, have, &member, []model.Component{model.Etcd})
+
+	have.Edit("cp1", func(h *model.Host) { h.Components[model.Etcd].Disk = model.Is(model.ListsOtherHosts) })
+	if plan.Done(wait, have) {
+		t.Error("the wait has ended before the member serves")
+	}
+
+	have.Edit("cp1", func(h *model.Host) { h.Etcd.Healthy = model.Is(true) })
+	if !plan.Done(wait, have) {
+		t.Error("the wait goes on although the member serves")
+	}
 }

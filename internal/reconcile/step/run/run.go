@@ -205,7 +205,11 @@ func (s Step) Effect(c *model.Cluster) {
 			}
 		}
 		for _, v := range s.Set {
+			disk := h.Components[v].Disk
 			h.Components[v] = s.Want.Components[v]
+			if s.verb == waitVerb && disk.Known() { // files that become outdated during the wait are left to the next step
+				h.Components[v].Disk = disk
+			}
 			if runs := table[v].runs; runs != nil {
 				runs(h, s.Want)
 			}
