@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"quorate.dev/quorate/internal/client/etcd"
@@ -11,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/step/certs"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // API returns a client for an API server that responds.
@@ -44,6 +46,36 @@ func (e *Engine) ThroughEndpoint(ob *observe.Observation, from model.HostID) (*k
 // EtcdOn returns a client for one host's etcd member.
 func (e *Engine) EtcdOn(ctx context.Context, ob *observe.Observation, id model.HostID) (*etcd.Client, error) {
 	return e.env(ob, id).EtcdOn(ctx, id)
+}
+
+// apiFor returns remote.Env.API for a step on a host. latest returns the cluster's state at the time of the call.
+func (e *Engine) apiFor(ob *observe.Observation, id model.HostID,
+	latest func() model.Cluster) func(context.Context) (*kubeapi.Client, error) {
+	return func(ctx context.Context) (*kubeapi.Client, error) {
+		at, found := apiHost(ob, id, latest())
+		if !found {
+			return nil, errors.New(ob.Have.NoAPI())
+		}
+		return e.observer.API(ctx, e.observer.Hosts[at], ob.ForQueries())
+	}
+}
+
+// apiHost prefers the step's own host, where changes made through it are visible at once. A host that is being removed may stop at any
+// moment, so it comes later.
+func apiHost(ob *observe.Observation, id model.HostID, latest model.Cluster) (model.HostID, bool) {
+	rank := func(at model.HostID) int {
+		if !latest.Hosts[at].Ready.Is(true) { // it has stopped since the step began, or is about to
+			return 4
+		}
+		return 2*model.Ordinal(!ob.Have.Hosts[at].Roles.Has(model.ControlPlane)) + model.Ordinal(ob.Overdue(at))
+	}
+
+	ids := append([]model.HostID{id}, ob.Have.Serving()...)
+	slices.SortStableFunc(ids, func(a, b model.HostID) int { return rank(a) - rank(b) })
+	return lists.Find(ids, func(at model.HostID) bool {
+		h := ob.Have.Hosts[at]
+		return h.Up() && h.Ready.Is(true)
+	})
 }
 
 // serving returns a control plane node in the file whose API server is ready.

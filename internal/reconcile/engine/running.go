@@ -181,25 +181,8 @@ func (e *Engine) env(ob *observe.Observation, id model.HostID) remote.Env {
 			return collect.Departed(ctx, c, ob.Goal.File)
 		},
 		Inventories: ob.Inventories(), At: ob.HostAt, Source: ob.InClusterTime(e.Source),
-		On: func(at model.HostID) host.Host { return e.observer.Hosts[at] },
-		API: func(ctx context.Context) (*kubeapi.Client, error) {
-			// Prefer the step's own host, where changes made through it are visible at once. A host that is being removed may stop at any
-			// moment, so it comes last.
-			ids := append([]model.HostID{id}, ob.Have.Serving()...)
-			last := func(at model.HostID) int {
-				if now := e.LastObserved(); now != nil && !now.Have.Hosts[at].Ready.Is(true) { // it has stopped since the step began
-					return 4
-				}
-				return 2*model.Ordinal(!ob.Have.Hosts[at].Roles.Has(model.ControlPlane)) + model.Ordinal(ob.Overdue(at))
-			}
-			slices.SortStableFunc(ids, func(a, b model.HostID) int { return last(a) - last(b) })
-			for _, at := range ids {
-				if h := ob.Have.Hosts[at]; h.Up() && h.Ready.Is(true) {
-					return e.observer.API(ctx, e.observer.Hosts[at], ob.ForQueries())
-				}
-			}
-			return nil, errors.New(ob.Have.NoAPI())
-		},
+		On:  func(at model.HostID) host.Host { return e.observer.Hosts[at] },
+		API: e.apiFor(ob, id, func() model.Cluster { return cmp.Or(e.LastObserved(), ob).Have }),
 		Etcd: func(ctx context.Context) (*etcd.Client, error) {
 			if at := otherVoter(ob, id); at != "" {
 				return e.observer.Etcd(ctx, e.observer.Hosts[at], ob.ForQueries())

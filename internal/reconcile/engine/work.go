@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"quorate.dev/quorate/internal/model"
@@ -43,9 +44,12 @@ type work struct {
 	leases    leases
 	waits     bool // the wait for late components has been announced
 	starts    int  // how often the end of the run was put off for a service that was starting
-	mu        sync.Mutex
-	group     sync.WaitGroup
-	wake      chan struct{} // some step's Do has returned
+
+	interim atomic.Pointer[model.Cluster] // see expect; steps read it to choose an API server
+
+	mu    sync.Mutex
+	group sync.WaitGroup
+	wake  chan struct{} // some step's Do has returned
 }
 
 func (w *work) run(ctx context.Context) error {
@@ -61,6 +65,7 @@ func (w *work) run(ctx context.Context) error {
 		if ob, err = w.takeIn(ctx, ob); err != nil {
 			return err
 		}
+		w.expect(ob)
 		var next plan.Stage
 		holds := w.holds(ob.Have)
 		if !holds && !w.risky() {
@@ -169,6 +174,15 @@ func (w *work) steps() []plan.Step {
 	return lists.Map(w.active, func(r *running) plan.Step { return r.step })
 }
 
+// expect records the worst state that the running steps, and those about to start, can cause.
+func (w *work) expect(ob *observe.Observation, starting ...plan.Step) {
+	interim := ob.Have.Clone()
+	for _, s := range append(w.steps(), starting...) {
+		s.Interim(&interim)
+	}
+	w.interim.Store(&interim)
+}
+
 // risky reports whether an unsafe step is running. An observation would show it half done, and so make it look harmless.
 func (w *work) risky() bool {
 	return slices.ContainsFunc(w.active, func(r *running) bool { return r.risk != plan.Safe })
@@ -187,6 +201,7 @@ func (w *work) begin(ctx context.Context, ob *observe.Observation, st plan.Stage
 		return err
 	}
 	ob = ob.Clone() // takeIn may edit the same observation again while the steps run
+	w.expect(ob, st.Steps...)
 	w.round++
 	w.tell(Event{Kind: StageRun, Stage: w.round, Of: max(w.round, w.stages), Text: strings.Join(st.Reasons, "; ")})
 	for _, s := range st.Steps {
@@ -200,6 +215,7 @@ func (w *work) begin(ctx context.Context, ob *observe.Observation, st plan.Stage
 		}
 		r.dnsExits = dnsExits(ob)
 		r.env.CrashLooping = w.leases.crashLooping(r.about.Host, ob.Facts[r.about.Host])
+		r.env.API = w.apiFor(ob, r.about.Host, func() model.Cluster { return *w.interim.Load() })
 		r.env.Progress = w.progress(r)
 		reports, quiet := context.WithCancel(ctx)
 		r.quiet = quiet
