@@ -115,6 +115,9 @@ func writeLinked(ctx context.Context, e remote.Env, files []host.File) error {
 //go:embed sandbox.sh
 var sandboxScript string
 
+// exportCommand has --local where ctr knows that flag. Without it, containerd 2 sometimes truncates the archive, and ctr exits with 0.
+const exportCommand = `ctr -n k8s.io images export $(ctr images export --help | grep -oe --local | head -n 1)`
+
 // copySandboxImage copies the pod sandbox image, for a host that may have no access to a registry. If the other host cannot provide it, the
 // runtime pulls it.
 func copySandboxImage(ctx context.Context, e remote.Env, from host.Host) error {
@@ -126,7 +129,7 @@ func copySandboxImage(ctx context.Context, e remote.Env, from host.Host) error {
 		return nil
 	}
 	image, err := from.Run(ctx, host.Cmd{What: "export " + lacks, Args: []string{"sh", "-c", sandboxScript +
-		`ctr -n k8s.io images export --platform linux/` + e.Goal.Host(e.ID()).Arch + ` - "$image"`, "sh", args[0], args[1]}})
+		exportCommand + ` --platform linux/` + e.Goal.Host(e.ID()).Arch + ` - "$image"`, "sh", args[0], args[1]}})
 	if err != nil || len(image.Stdout) == 0 {
 		e.Say("%s: the image %s could not be copied from %s; no pod can start there until its runtime has pulled it", e.ID(), lacks, from.Name())
 		return nil
