@@ -36,7 +36,7 @@ var forms = []*regexp.Regexp{
 	regexp.MustCompile(`\b([a-z0-9]{6}\.)[a-z0-9]{16}\b`), // a bootstrap token
 	regexp.MustCompile(`(://)[^/\s]+@`),                   // credentials in a URL
 	regexp.MustCompile(`(?i)\b((?:bearer|basic) )[\w.~+/=-]{8,}`),
-	regexp.MustCompile(`(?i)(` + credential + `\\?["']?[ \t]*[=:][ \t]*).+`),
+	regexp.MustCompile(`(?i)(` + credential + `\\*["']?[ \t]*[=:][ \t]*).+`),
 	regexp.MustCompile(`(?i)(--[\w-]*` + credential + `\s+)[^\s-].*`), // a flag whose value is the next argument
 }
 

@@ -17,6 +17,7 @@ import (
 func TestScrub(t *testing.T) {
 	for _, text := range []string{"-----BEGIN EC PRIVATE KEY-----\nhush\n-----END EC PRIVATE KEY-----", "is eyJhbGciOiJS.eyJhdWQ.hush",
 		"join abcdef.0123456789abhush", "via http://me:a@hush@proxy:3128/", "- Bearer 1234hush", `{\"password\":\"a hush\"}`,
+		`{\\\"password\\\":\\\"hush\\\"}`,
 		"--oidc-client-secret=hush", "AWS_SECRET_ACCESS_KEY = hush", "a known-hush", "MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0whush"} {
 		if got := scrub(text, []string{"known-hush"}); strings.Contains(got, "hush") {
 			t.Errorf("%q is left", got)
