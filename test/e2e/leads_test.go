@@ -47,6 +47,7 @@ systemctl daemon-reload; systemctl restart kubelet; true`)
 		c.undoes(t, "w1", "lead: w1: /etc/systemd/system/kubelet.service.d/90-tuning.conf", "CHDIR")
 	})
 	t.Run("edited object", c.findsEditedObject)
+	t.Run("missing network plugin", c.findsMissingPlugin)
 	t.Run("idle kube-proxy", c.findsIdleKubeProxy)
 	t.Run("slow crash loop", c.findsSlowCrashLoop)
 	t.Run("disk pressure", c.reportsDiskPressure)
@@ -162,6 +163,26 @@ sed 's/loadbalance/loadbalancer/' /root/dns | k replace -f -; `+restart)(t, c)
 	c.diagnosed(t, "", "")
 }
 
+// findsMissingPlugin leaves a node whose services all run, and where no new pod gets a sandbox.
+func (c *cluster) findsMissingPlugin(t *testing.T) {
+	const plugin = "/opt/cni/bin/host-local"
+	c.on(t, "w1", `mv "$1" "$1.away"`, plugin)
+	by("cp1", `k -n kube-system create deployment newcomer --image=`+testImage+` --replicas=0
+k -n kube-system patch deployment newcomer -p '{"spec":{"replicas":1,"template":{"spec":{"nodeName":"w1"}}}}'`)(t, c)
+
+	shows(t, func() result { return c.doctorOn(t, "w1") }, "the sandbox of kube-system/newcomer-", "failed to find plugin")
+	status := shows(t, func() result { return run(t, c.dir, "status", "-f", c.File) }, "kube-system/newcomer has 0 of 1")
+	rows := regexp.MustCompile(`(?m)^(\w+) .* system pod not ready`).FindAllStringSubmatch(status, -1)
+	if len(rows) != 1 || rows[0][1] != "w1" {
+		t.Errorf("status does not mark just w1:\n%s", status)
+	}
+
+	c.on(t, "w1", `mv "$1.away" "$1"`, plugin)
+	by("cp1", "k -n kube-system delete deployment newcomer --cascade=foreground")(t, c)
+	c.diagnosed(t, "", "")
+	c.awaitHealthyHost(t, "w1")
+}
+
 // findsIdleKubeProxy takes away kube-proxy's permissions. Its pods stay ready, and the old rules keep working.
 func (c *cluster) findsIdleKubeProxy(t *testing.T) {
 	const restart = "k -n kube-system delete pod -l k8s-app=kube-proxy --now"
@@ -186,6 +207,10 @@ func (c *cluster) findsDropIn(t *testing.T, host, unit string) {
 	shows(t, func() result { return c.doctorOn(t, host) }, dropIn, "CHDIR")
 
 	c.on(t, host, `rm "$1"; rmdir "${1%/*}"; `+restart, dropIn, unit)
+	c.awaitHealthyHost(t, host)
+}
+
+func (c *cluster) awaitHealthyHost(t *testing.T, host string) {
 	eventually(t, "the host is healthy again", func() error {
 		if r := c.doctorOn(t, host); r.code != 0 {
 			return fmt.Errorf("exit code %d:\n%s%s", r.code, r.out, r.err)

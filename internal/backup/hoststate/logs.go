@@ -77,9 +77,9 @@ func parseLine(line string) (e LoggedError, ok bool) {
 }
 
 func withoutHeader(message string) string {
-	var zap struct{ Msg, Error string }
+	var zap struct{ Msg, Error, Err string } // Kubernetes uses the short key
 	if json.Unmarshal([]byte(message), &zap) == nil && zap.Msg != "" {
-		return strings.TrimSuffix(zap.Msg+": "+zap.Error, ": ")
+		return strings.TrimSuffix(zap.Msg+": "+cmp.Or(zap.Error, zap.Err), ": ")
 	}
 	return loggerHeader.ReplaceAllString(message, "")
 }

@@ -47,7 +47,10 @@ func JudgeHost(state *hoststate.State) Report {
 			Fix:     "if the clock is right, write a cluster file with `quorate adopt`; `quorate plan` then shows what an apply would renew"}, nil)
 	}
 
-	causes := []string{"disk", "service"}
+	suspect := leads.Host{State: state, Name: name, Suspect: true}
+	r.addSandboxFailures(suspect)
+
+	causes := []string{"disk", "runtime", "service"}
 	failsByExpiry := slices.ContainsFunc(state.Failing(), func(v hoststate.Service) bool { return len(v.Expired) > 0 })
 	if failsByExpiry {
 		causes = append(causes, "certificates")
@@ -58,8 +61,10 @@ func JudgeHost(state *hoststate.State) Report {
 	}
 
 	if len(r.Causes) > 0 {
-		hosts := []leads.Host{{State: state, Name: name, Suspect: true}}
-		r.Logs = leads.Logs(hosts)
+		hosts := []leads.Host{suspect}
+		if len(r.Logs) == 0 {
+			r.Logs = leads.Logs(hosts)
+		}
 		if !failsByExpiry {
 			r.Leads = leads.Find(hosts, leads.Objects{})
 		}

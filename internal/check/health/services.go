@@ -19,6 +19,9 @@ import (
 // mostNamed is the number of applications or pods that a summary names.
 const mostNamed = 3
 
+// UnreadyOn lists the nodes where a cluster service's pod fails. It is the Details of the finding, whose Host is only the first.
+type UnreadyOn []string
+
 // workloads reports the cluster services that lack ready pods, and summarizes the applications that do.
 func (c *checker) workloads(ctx context.Context) error {
 	all, err := listWorkloads(ctx, c.get, func(w workload) bool {
@@ -75,14 +78,15 @@ func (c *checker) judgeDNS(servers []workload) {
 func (c *checker) judgeService(w workload, pods []corev1.Pod) {
 	unready := lists.Where(pods, isUnready)
 	describe := "look for the cause with `kubectl -n " + w.Metadata.Namespace + " describe "
-	failing, fails := lists.Find(unready, func(p corev1.Pod) bool { return c.isFailing(p) || (w.ready() == 0 && keepsExiting(p)) })
+	failing := lists.Where(unready, func(p corev1.Pod) bool { return c.isFailing(p) || (w.ready() == 0 && keepsExiting(p)) })
 	isStarting := c.age(w.Metadata.CreationTimestamp) < startTime || slices.ContainsFunc(unready, c.isStarting) ||
 		slices.ContainsFunc(pods, c.isMakingWay)
 
 	switch {
-	case fails:
-		c.problem(finding.Finding{Check: ServiceCheck, Host: failing.Spec.NodeName,
-			Problem: w.shortfall() + ": " + trouble(failing), Fix: describe + "pod " + failing.Name + "`"})
+	case len(failing) > 0:
+		nodes := UnreadyOn(lists.Map(failing, func(p corev1.Pod) string { return p.Spec.NodeName }))
+		c.problem(finding.Finding{Check: ServiceCheck, Host: nodes[0], Details: nodes,
+			Problem: w.shortfall() + ": " + trouble(failing[0]), Fix: describe + "pod " + failing[0].Name + "`"})
 	case w.ready() == 0 && w.createFailure() != "":
 		c.problem(finding.Finding{Check: PodCreationCheck,
 			Problem: w.shortfall() + ", and the last attempt to create one failed: " + w.createFailure(),
