@@ -236,6 +236,29 @@ func testMoveKubeadm(t *testing.T, c *cluster) {
 	}
 }
 
+// watchLeaders returns a function that waits until the leading controller manager and scheduler have exited, as they do some seconds
+// after etcd has lost quorum. A plan from before that cannot show that they are started again.
+func (c *cluster) watchLeaders(t *testing.T) (awaitExit func()) {
+	processes := func(unit string) []string {
+		return lists.Map(c.controlPlanes(), func(h string) string { return c.on(t, h, `systemctl show --value -p MainPID "$1"`, unit) })
+	}
+	before := map[string][]string{}
+	for _, unit := range []string{"kube-controller-manager", "kube-scheduler"} {
+		before[unit] = processes(unit)
+	}
+
+	return func() {
+		for unit, pids := range before {
+			eventually(t, "the leading "+unit+" has exited", func() error {
+				if slices.Equal(processes(unit), pids) {
+					return fmt.Errorf("its processes are still %v", pids)
+				}
+				return nil
+			})
+		}
+	}
+}
+
 // testMoveSwap moves one member of three unnoticed, and gives its address to a worker. Then two members swap addresses.
 func testMoveSwap(t *testing.T, c *cluster) {
 	unchanged := c.beforeMoves(t)
@@ -254,11 +277,13 @@ func testMoveSwap(t *testing.T, c *cluster) {
 
 	other := netip.MustParseAddr(c.address(t, "etcd1"))
 	c.kubectl(t, "w1", "create", "configmap", "before-swap")
+	awaitLeadersExit := c.watchLeaders(t)
 	c.setAddresses(t, "cp2", other)
 	c.setAddresses(t, "etcd1", address)
 	c.rescan(t, "cp2", "etcd1")
 	c.apply(t).want(t, 3).says(t, "is etcd1, not cp2")
 	c.editAddresses(t)
+	awaitLeadersExit()
 	c.begin(t).asPlanned(t)
 	unchanged()
 	c.kubectl(t, "w1", "get", "configmap", "before-swap")
