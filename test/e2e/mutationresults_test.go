@@ -48,7 +48,8 @@ func newMutationResults(t *testing.T, directory string) *mutationResults {
 	return r
 }
 
-// add writes a round at once, so that an interrupted run keeps its results. It fails the test if doctor has missed harm.
+// add writes a round at once, so that an interrupted run keeps its results. It fails the test if doctor has missed harm, or
+// advises an apply that would do nothing.
 func (r *mutationResults) add(t *testing.T, round mutationRound) {
 	r.rounds = append(r.rounds, round)
 
@@ -63,6 +64,9 @@ func (r *mutationResults) add(t *testing.T, round mutationRound) {
 	}
 	report := round.Commands[doctorCommand]
 	t.Logf("harmful, after %.0f s: %s; noticed: %t, named: %t", round.JudgeSeconds, round.Failure, report.Noticed, report.Named)
+	if round.advisesEmptyPlan() {
+		t.Errorf("doctor advises an apply for %q, but the plan is empty:\n%s", round.Mutation, report.Output)
+	}
 	if !report.Noticed {
 		t.Errorf("doctor did not notice %q, and exited with %d:\n%s\nQUORATE_SEED=%d %s_ROUNDS=1 repeats this round",
 			round.Mutation, report.Exit, report.Output, round.Seed, mutationsVariable)
@@ -81,9 +85,7 @@ func (r *mutationResults) report(t *testing.T) {
 	fmt.Fprintln(table, mutationRatesRow("all", r.rounds))
 	testenv.Check(t, table.Flush())
 
-	emptyPlans := lists.Where(r.rounds, func(round mutationRound) bool { return round.Harmful && round.advisesEmptyPlan() })
 	earlyErrors := lists.Where(r.rounds, func(round mutationRound) bool { return round.Before.Noticed })
-	fmt.Fprintf(&b, "rounds in which doctor advised apply, and the plan was empty: %d\n", len(emptyPlans))
 	fmt.Fprintf(&b, "rounds that began with a restart, because doctor still reported an error: %d\n", len(earlyErrors))
 	t.Logf("the results are in %s\n%s", r.path, b.String())
 }

@@ -162,6 +162,11 @@ func (s *saboteur) control(t *testing.T, host, verb string, users []hostComponen
 		return
 	}
 
+	// While an API server hangs without etcd, a restarted kubelet takes two minutes to start etcd's pod, whether that is damaged or not.
+	if slices.Contains(users, hostComponent{name: "etcd", staticPod: true}) {
+		users = lists.Add(slices.Clone(users), hostComponent{name: "kube-apiserver", staticPod: true})
+	}
+
 	involvesKubelet := slices.ContainsFunc(users, func(u hostComponent) bool { return u.staticPod || u.name == "containerd" })
 	if involvesKubelet {
 		users = lists.Add([]hostComponent{kubeletComponent}, users...)
