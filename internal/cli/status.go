@@ -76,7 +76,11 @@ func (s *session) completeStatus(ctx context.Context, ob *observe.Observation, s
 		return
 	}
 	unscheduled := kubeapi.ListPodsOnce(ctx, api.Raw, "spec.nodeName=")
-	st.AddHealth(health.Query(ctx, ob, s.hosts, api.Raw, unscheduled, time.Now()))
+	report := health.Query(ctx, ob, s.hosts, api.Raw, unscheduled, time.Now())
+	st.AddHealth(report)
+	if report.ApplicationsLackPods {
+		st.AddSandboxErrors(api.SandboxErrors(ctx))
+	}
 
 	var err error
 	st.Drills, err = api.Verdicts(ctx)

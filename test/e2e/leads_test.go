@@ -80,6 +80,14 @@ func shows(t *testing.T, command func() result, texts ...string) (screen string)
 	return screen
 }
 
+// doctorShows is like shows for the whole cluster, and also holds doctor's advice against the plan.
+func (c *cluster) doctorShows(t *testing.T, texts ...string) (screen string) {
+	t.Helper()
+	screen = shows(t, func() result { return run(t, c.dir, "doctor", "-f", c.File) }, texts...)
+	c.checkAdvice(t)
+	return screen
+}
+
 func (c *cluster) findsMissingVolume(t *testing.T) {
 	c.on(t, "cp1", ailmentTools+`echo '{"apiVersion":"audit.k8s.io/v1","kind":"Policy","rules":[{"level":"None"}]}' >/srv/audit.json
 change $pods/kube-apiserver.yaml 's|^    - kube-apiserver|&\n    - --audit-policy-file=/srv/audit.json\n    - --audit-log-path=-|'`)
@@ -88,7 +96,7 @@ change $pods/kube-apiserver.yaml 's|^    - kube-apiserver|&\n    - --audit-polic
 	c.awaitScript(t, "the API server has closed its port", "cp1", `[ -z "$(ss -Hltn sport = :6443)" ]`)
 	c.doctorOn(t, "cp1").want(t, 1)
 	shows(t, func() result { return c.doctorOn(t, "cp1") }, lead, "error: cp1: kube-apiserver is not running")
-	screen := shows(t, func() result { return run(t, c.dir, "doctor", "-f", c.File) }, lead, "from its log")
+	screen := c.doctorShows(t, lead, "from its log")
 	if first, _, _ := strings.Cut(screen, "\nlead:"); strings.Contains(first, "quorate apply") {
 		t.Error("doctor advises an apply, which would change nothing")
 	}
@@ -116,7 +124,7 @@ END
 
 	c.on(t, "cp1", writeKey+restart, "2")
 	shows(t, func() result { return c.doctorOn(t, "cp1") }, "failed to decrypt data", "lead: cp1: "+config)
-	shows(t, func() result { return run(t, c.dir, "doctor", "-f", c.File) }, "failed to decrypt data", "lead: cp1: "+config)
+	c.doctorShows(t, "failed to decrypt data", "lead: cp1: "+config)
 
 	c.on(t, "cp1", writeKey+restart, "1")
 	c.awaitScript(t, "the Secret is deleted", "cp1", ailmentTools+`k delete secret unreadable`)
@@ -130,7 +138,7 @@ func (c *cluster) undoes(t *testing.T, host string, texts ...string) {
 	const advice = "unless that is intended, run there: "
 	texts = append(texts, advice)
 	alone := shows(t, func() result { return c.doctorOn(t, host) }, texts...)
-	screen := shows(t, func() result { return run(t, c.dir, "doctor", "-f", c.File) }, texts...)
+	screen := c.doctorShows(t, texts...)
 	if strings.Contains(alone+screen, "hush") {
 		t.Error("doctor shows a secret")
 	}
@@ -142,7 +150,7 @@ func (c *cluster) undoes(t *testing.T, host string, texts ...string) {
 func (c *cluster) reportsDiskPressure(t *testing.T) {
 	c.on(t, "w1", `sed -i -E 's/(nodefs.available): .*/\1: 99%/' /var/lib/kubelet/config.yaml; systemctl restart kubelet`)
 
-	shows(t, func() result { return run(t, c.dir, "doctor", "-f", c.File) }, "w1: the node has the condition DiskPressure", "% free")
+	c.doctorShows(t, "w1: the node has the condition DiskPressure", "% free")
 	status := run(t, c.dir, "status", "-f", c.File).want(t, 1).out
 	if !regexp.MustCompile(`(?m)^w1 +worker .* DiskPressure`).MatchString(status) {
 		t.Errorf("status does not show the condition:\n%s", status)
@@ -156,7 +164,7 @@ func (c *cluster) findsEditedObject(t *testing.T) {
 sed 's/loadbalance/loadbalancer/' /root/dns | k replace -f -; `+restart)(t, c)
 
 	shows(t, func() result { return run(t, c.dir, "status", "-f", c.File) }, "DOWN: ", "kube-system/coredns has 0 of 2 pods ready")
-	shows(t, func() result { return run(t, c.dir, "doctor", "-f", c.File) }, "loadbalancer",
+	c.doctorShows(t, "loadbalancer",
 		"lead: the ConfigMap kube-system/coredns was written by kubectl-replace")
 
 	by("cp1", "k replace -f /root/dns; "+restart)(t, c)
@@ -177,8 +185,24 @@ k -n kube-system patch deployment newcomer -p '{"spec":{"replicas":1,"template":
 		t.Errorf("status does not mark just w1:\n%s", status)
 	}
 
+	t.Log("only an application needs a new pod")
+	by("cp1", `k -n kube-system delete deployment newcomer --cascade=foreground
+k create deployment newcomer --image=`+testImage+` --replicas=0
+k patch deployment newcomer -p '{"spec":{"replicas":1,"template":{"spec":{"nodeName":"w1"}}}}'`)(t, c)
+	eventually(t, "status marks w1, and exits with 0", func() error {
+		r := run(t, c.dir, "status", "-f", c.File)
+		if r.code != 0 || !regexp.MustCompile(`(?m)^w1 .* pod sandbox failed`).MatchString(r.out) {
+			return fmt.Errorf("exit code %d:\n%s", r.code, r.out)
+		}
+		return nil
+	})
+	screen := c.doctorShows(t, "default/newcomer-")
+	if n := strings.Count(screen, "failed to find plugin"); n != 1 {
+		t.Errorf("doctor quotes the error %d times", n)
+	}
+
 	c.on(t, "w1", `mv "$1.away" "$1"`, plugin)
-	by("cp1", "k -n kube-system delete deployment newcomer --cascade=foreground")(t, c)
+	by("cp1", "k delete deployment newcomer --cascade=foreground")(t, c)
 	c.diagnosed(t, "", "")
 	c.awaitHealthyHost(t, "w1")
 }
@@ -191,7 +215,7 @@ func (c *cluster) findsIdleKubeProxy(t *testing.T) {
 
 	const problem = "since it started" // it has opened no port or, before 1.34, written no rules
 	shows(t, func() result { return run(t, c.dir, "status", "-f", c.File) }, problem)
-	shows(t, func() result { return run(t, c.dir, "doctor", "-f", c.File) }, problem, "forbidden", "kubeadm:node-proxier")
+	c.doctorShows(t, problem, "forbidden", "kubeadm:node-proxier")
 
 	by("cp1", fmt.Sprintf(subject, "kube-proxy")+restart)(t, c)
 	c.diagnosed(t, "", "")

@@ -105,7 +105,7 @@ var scenarios = []scenario{
 	// The kubeadm flavour.
 	{"kubeadm-expired", inRelease, 40, hosts(1, 0).kubeadm(), nil, testExpiredFlavour, keyMaterial},
 	{"doctor", inRelease, 260, hosts(1, 1), nil, testDoctor, diagnosis},
-	{"doctor-leads", inRelease, 560, adoptedKubeadm, nil, testDoctorLeads, diagnosis},
+	{"doctor-leads", inRelease, 660, adoptedKubeadm, nil, testDoctorLeads, diagnosis},
 	{"own-containerd", inRelease, 50, hosts(1, 1).kubeadm(), nil, testOwnRuntime, nil},
 	{"image-repository", inRelease, 120, hosts(1, 0), nil, testImageRepository, artifacts},
 

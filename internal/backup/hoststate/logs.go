@@ -38,9 +38,10 @@ var (
 	loggerHeader = regexp.MustCompile(`^[IWEF]\d{4} [^\]]*\] |^time="[^"]*" level=\w+ (msg=)?`)
 	// unitOutcome matches the messages of systemd that say only that a unit has failed.
 	unitOutcome = regexp.MustCompile(`Failed with result|^Failed to start |[Mm]ain process exited.*status=(\d\d?|1\d\d|25\d)/|entered failed state|\.service failed\.$`)
-	// routine matches errors that healthy components log: about probes, removed pods and missing statistics. It also matches those
-	// of CoreDNS that only repeat, without the details, what it has logged at another level.
-	routine = regexp.MustCompile(`^rejected connection.*(EOF|didn't provide a certificate)|^"ExecSync |^"ContainerStatus .*NotFound|` +
+	// routine matches errors that healthy components log: about probes, removed pods, missing statistics and their own shutdown. It also
+	// matches those of CoreDNS that only repeat, without the details, what it has logged at another level.
+	routine = regexp.MustCompile(`^rejected connection.*(EOF|reset by peer|didn't provide a certificate)|^"ExecSync |` +
+		`^"ContainerStatus .*NotFound|^setting up serving from embedded etcd failed.*([Ss]erver closed|closed network connection)|` +
 		`no relationship found between node|^"Failed to get system container stats"|plugin/kubernetes: (Unhandled Error|Failed to watch)$`)
 	varying = regexp.MustCompile(`[0-9a-f]{8,}|\d+`)
 	// lostLease matches a component's own report that it cannot hold its Lease or update its Node, without which it does no work.
@@ -75,6 +76,9 @@ func parseLine(line string) (e LoggedError, ok bool) {
 	e.Text = withoutHeader(e.Text)
 	return e, err == nil && !unitOutcome.MatchString(e.Text) && !routine.MatchString(e.Text)
 }
+
+// IsRoutine reports whether a line of a log is an error that healthy components log too.
+func IsRoutine(line string) bool { return routine.MatchString(withoutHeader(line)) }
 
 func withoutHeader(message string) string {
 	var zap struct{ Msg, Error, Err string } // Kubernetes uses the short key

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -90,7 +91,8 @@ func (r Report) evidence() string {
 	var b strings.Builder
 	for _, e := range r.Logs {
 		quotes := func(f finding.Finding) bool {
-			return f.Host == e.Host && strings.Contains(f.Problem+strings.Join(f.Symptoms, "\n"), e.Message)
+			isWhole := strings.Contains(f.Problem+strings.Join(f.Symptoms, "\n"), e.Message)
+			return f.Host == e.Host && (isWhole || wraps(e.Message, f.Problem))
 		}
 		if !slices.ContainsFunc(r.Causes, quotes) {
 			b.WriteString(e.String() + "\n")
@@ -100,4 +102,15 @@ func (r Report) evidence() string {
 		b.WriteString(l.String() + "\n")
 	}
 	return b.String()
+}
+
+// incidental matches what changes as an error is quoted by the next layer, or occurs again.
+var incidental = regexp.MustCompile(`\\|[0-9a-f]{8,}`)
+
+// wraps reports whether a logged message has the innermost error of a problem, which is its end.
+func wraps(message, problem string) bool {
+	const distinctive = 60
+	problem = incidental.ReplaceAllString(problem, "")
+	message = incidental.ReplaceAllString(message, "")
+	return len(problem) >= distinctive && strings.Contains(message, problem[len(problem)-distinctive:])
 }

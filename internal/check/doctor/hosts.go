@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/backup/hoststate"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
 )
@@ -84,15 +85,26 @@ var signs = []struct {
 var (
 	// fatal matches the messages that processes log as they exit, in the formats of klog, zap and the flag packages.
 	fatal = regexp.MustCompile(`^F\d{4} |"command failed"|^Error: |^panic: |"level":"(fatal|panic)"|^flag provided`)
+	// mentionsError matches most other errors.
+	mentionsError = regexp.MustCompile(`(?i)error|fail|cannot|unable|invalid|denied|no such`)
 	// klogHead matches klog's line header, which says nothing about the cause.
 	klogHead = regexp.MustCompile(`^[IWEF]\d{4} [^\]]*\] `)
 )
 
-// fatalLine returns the last fatal line of a log, or else its last line.
+// fatalLine returns the last fatal line of a log, or else its last line, unless that explains nothing. Lines on stdout can overtake those
+// on stderr, so an error just before the last line is preferred.
 func fatalLine(log string) string {
 	lines := strings.Split(strings.TrimSpace(log), "\n")
 	slices.Reverse(lines)
-	return klogHead.ReplaceAllString(lines[max(0, slices.IndexFunc(lines, fatal.MatchString))], "")
+
+	i := slices.IndexFunc(lines, fatal.MatchString)
+	if i < 0 {
+		i = max(0, slices.IndexFunc(lines[:min(len(lines), 2)], mentionsError.MatchString))
+	}
+	if hoststate.IsRoutine(lines[i]) {
+		return ""
+	}
+	return klogHead.ReplaceAllString(lines[i], "")
 }
 
 // ending returns the fatal message of a component that is not running, and its fix if it is a known one.

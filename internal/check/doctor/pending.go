@@ -23,10 +23,12 @@ func (r *Report) addPending(p plan.Plan) {
 	}
 }
 
-// pendingText lists the pending steps on the hosts for which no finding advises an apply. They may have nothing to do with a failure.
+// pendingText lists the pending steps, which may have nothing to do with a failure. Where a finding advises an apply, it lists only
+// the certificates, because no check knows every reason for issuing one.
 func (r Report) pendingText() string {
 	steps := lists.Where(r.Pending, func(step plan.About) bool {
-		return !slices.ContainsFunc(r.Causes, func(f finding.Finding) bool { return f.ByApply && f.Host == string(step.Host) })
+		isAdvised := slices.ContainsFunc(r.Causes, func(f finding.Finding) bool { return f.ByApply && f.Host == string(step.Host) })
+		return !isAdvised || step.Kind == "certs"
 	})
 
 	var b strings.Builder

@@ -124,7 +124,7 @@ func (p *processes) restoreFlags() string {
 			return restorePrevious(words[0])
 		}
 	}
-	return "restore its drop-in (usually 10-kubeadm.conf) or environment file"
+	return "restore its drop-in (usually 10-kubeadm.conf) or environment file, or remove a later drop-in that replaces ExecStart"
 }
 
 // kubeletFlags reports an adopted kubelet whose drop-in or environment file was replaced or deleted. Only the loss of --kubeconfig

@@ -24,8 +24,9 @@ func hostWithKubeletError(message string, secondsAgo []int, frames ...string) *h
 	}
 
 	f := host.NewFrames()
-	head := []string{"state clock", fmt.Sprint(now.Unix(), "\n3600.00\n1000000"), "state end", "", "state manifests", "/m",
-		"state units", "Id=kubelet.service\nLoadState=loaded\nActiveState=active\n", "state log kubelet.service", log.String()}
+	head := []string{"state clock", fmt.Sprint(now.Unix(), "\n3600.00\n1000000"), "state end", "", "state name", "W1.example",
+		"state manifests", "/m", "state units", "Id=kubelet.service\nLoadState=loaded\nActiveState=active\n",
+		"state log kubelet.service", log.String()}
 	return hoststate.Parse(testenv.Must(f.Parse(f.Print(append(head, frames...)...))))
 }
 
@@ -54,6 +55,7 @@ func TestOneHostReportsFailingSandboxes(t *testing.T) {
 		"an application":      {hostWithKubeletError(strings.Replace(create, "kube-system", "shop", 1), lasting), "", true},
 		"a failing container": {hostWithKubeletError(other, lasting), "", false},
 		"etcd gets none":      {hostWithKubeletError(strings.Replace(create, "web", "etcd-w1", 1), lasting, withoutEtcd...), "runtime", true},
+		"a similar name":      {hostWithKubeletError(strings.Replace(create, "web", "etcd-0", 1), lasting, withoutEtcd...), "service", false},
 		"etcd is the cause":   {hostWithKubeletError(create, lasting, withoutEtcd...), "service", false},
 	} {
 		t.Run(name, func(t *testing.T) {

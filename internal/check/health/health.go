@@ -38,6 +38,8 @@ type Report struct {
 	Unknown []string // what could not be queried
 	// OrphanedRules are the nodes that have kube-proxy's rules, but no kube-proxy. It may be restarting, or have been replaced.
 	OrphanedRules []model.HostID
+	// ApplicationsLackPods means that a workload other than a cluster service has fewer ready pods than it should.
+	ApplicationsLackPods bool
 }
 
 // Query changes nothing. It waits a few seconds if a component seems to be idle, to be sure of that. pods must include those without a
@@ -76,6 +78,7 @@ func Query(ctx context.Context, ob *observe.Observation, hosts map[model.HostID]
 		all.Notes = append(all.Notes, part.Notes...)
 		all.Unknown = append(all.Unknown, part.Unknown...)
 		all.OrphanedRules = append(all.OrphanedRules, part.OrphanedRules...)
+		all.ApplicationsLackPods = all.ApplicationsLackPods || part.ApplicationsLackPods
 	}
 	return all
 }

@@ -51,6 +51,7 @@ func (c *checker) workloads(ctx context.Context) error {
 	}
 
 	if len(applications) > 0 {
+		c.ApplicationsLackPods = true
 		c.note("applications that lack ready pods: %s", lists.Abridge(applications, ", ", mostNamed))
 	}
 	return nil
@@ -90,7 +91,7 @@ func (c *checker) judgeService(w workload, pods []corev1.Pod) {
 	case w.ready() == 0 && w.createFailure() != "":
 		c.problem(finding.Finding{Check: PodCreationCheck,
 			Problem: w.shortfall() + ", and the last attempt to create one failed: " + w.createFailure(),
-			Fix:     "correct the quota, policy, webhook or pod template that the error names; the controller retries with a growing delay"})
+			Fix:     "correct what the error names, such as a quota, a webhook or a ServiceAccount; the controller retries with a growing delay"})
 	case (w.ready() > 0 || isStarting) && len(unready) > 0:
 		c.note("%s: %s", w.shortfall(), trouble(unready[0]))
 	case w.ready() > 0 || isStarting:

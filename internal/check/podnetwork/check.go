@@ -94,7 +94,7 @@ func (r *Result) add(level finding.Level, fix, format string, args ...any) {
 func (c Cluster) Inspect(ctx context.Context) (results []Result, err error) {
 	o, err := c.read(ctx)
 	if err == nil {
-		err = o.readSandboxErrors(ctx, c.API.Raw)
+		o.sandboxErrors, err = kubeapi.SandboxErrors(ctx, c.API.Raw, o.pods)
 	}
 	if err != nil {
 		return nil, err

@@ -53,21 +53,6 @@ func list[T any](ctx context.Context, get kubeapi.Getter, collection string, int
 	return err
 }
 
-// readSandboxErrors reads the events that explain why pods get no sandbox, which running pods cannot reveal.
-func (o *objects) readSandboxErrors(ctx context.Context, get kubeapi.Getter) (err error) {
-	waiting := lists.Where(o.pods, func(p corev1.Pod) bool {
-		return p.Spec.NodeName != "" && p.Status.Phase == corev1.PodPending && p.Status.PodIP == "" && p.DeletionTimestamp == nil
-	})
-	if len(waiting) > 0 {
-		o.sandboxErrors, err = kubeapi.List(ctx, get, "/api/v1/events", map[string]string{"fieldSelector": "type=Warning"},
-			func(e corev1.Event) bool {
-				return (e.Reason == "FailedCreatePodSandBox" || e.Reason == "FailedCreatePodContainer") && // the latter is the pod's cgroup
-					slices.ContainsFunc(waiting, func(p corev1.Pod) bool { return p.UID == e.InvolvedObject.UID })
-			})
-	}
-	return err
-}
-
 func (o *objects) node(id model.HostID) (corev1.Node, bool) {
 	return lists.Find(o.nodes, func(n corev1.Node) bool { return n.Name == string(id) })
 }
