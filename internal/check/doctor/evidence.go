@@ -92,7 +92,7 @@ func (r Report) evidence() string {
 	for _, e := range r.Logs {
 		quotes := func(f finding.Finding) bool {
 			isWhole := strings.Contains(f.Problem+strings.Join(f.Symptoms, "\n"), e.Message)
-			return f.Host == e.Host && (isWhole || wraps(e.Message, f.Problem))
+			return f.Host == e.Host && (isWhole || isSameSandboxError(e.Message, f.Problem))
 		}
 		if !slices.ContainsFunc(r.Causes, quotes) {
 			b.WriteString(e.String() + "\n")
@@ -107,8 +107,12 @@ func (r Report) evidence() string {
 // incidental matches what changes as an error is quoted by the next layer, or occurs again.
 var incidental = regexp.MustCompile(`\\|[0-9a-f]{8,}`)
 
-// wraps reports whether a logged message has the innermost error of a problem, which is its end.
-func wraps(message, problem string) bool {
+// isSameSandboxError compares the innermost errors, because the runtime, the kubelet and the event each put their own words first.
+func isSameSandboxError(message, problem string) bool {
+	if !strings.Contains(message, "sandbox") || !strings.Contains(problem, "sandbox") {
+		return false
+	}
+
 	const distinctive = 60
 	problem = incidental.ReplaceAllString(problem, "")
 	message = incidental.ReplaceAllString(message, "")

@@ -14,6 +14,8 @@ func TestFatalLineExplainsAnExit(t *testing.T) {
 		"overtaken":        {parseError + "\nmaxprocs: CPU quota undefined", parseError},
 		"two errors":       {"failed to watch\nopen ca.crt: no such file", "open ca.crt: no such file"},
 		"an earlier error": {"failed to watch\nretrying\ngiving up", "giving up"},
+		"a port":           {"failed to watch\nbind: address already in use", "bind: address already in use"},
+		"before a probe":   {"failed to open the WAL\nrejected connection: EOF", "failed to open the WAL"},
 		"a probe":          {`{"level":"warn","msg":"rejected connection on client endpoint","error":"EOF"}`, ""},
 		"a shutdown":       {`{"level":"error","msg":"setting up serving from embedded etcd failed.","error":"http: Server closed"}`, ""},
 	} {

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/backup/hoststate"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 const slowSyncs = 3
@@ -86,7 +87,7 @@ var (
 	// fatal matches the messages that processes log as they exit, in the formats of klog, zap and the flag packages.
 	fatal = regexp.MustCompile(`^F\d{4} |"command failed"|^Error: |^panic: |"level":"(fatal|panic)"|^flag provided`)
 	// mentionsError matches most other errors.
-	mentionsError = regexp.MustCompile(`(?i)error|fail|cannot|unable|invalid|denied|no such`)
+	mentionsError = regexp.MustCompile(`(?i)error|fail|cannot|unable|invalid|denied|no such|unknown|in use|read-only|not defined|does not`)
 	// klogHead matches klog's line header, which says nothing about the cause.
 	klogHead = regexp.MustCompile(`^[IWEF]\d{4} [^\]]*\] `)
 )
@@ -97,15 +98,17 @@ func fatalLine(log string) string {
 	lines := strings.Split(strings.TrimSpace(log), "\n")
 	slices.Reverse(lines)
 
-	i := slices.IndexFunc(lines, fatal.MatchString)
-	if i < 0 {
-		i = max(0, slices.IndexFunc(lines[:min(len(lines), 2)], mentionsError.MatchString))
+	line, found := lists.Find(lines, fatal.MatchString)
+	if !found {
+		line, found = lists.Find(lines[:min(len(lines), 2)], isError)
 	}
-	if hoststate.IsRoutine(lines[i]) {
-		return ""
+	if !found && !hoststate.IsRoutine(lines[0]) {
+		line = lines[0]
 	}
-	return klogHead.ReplaceAllString(lines[i], "")
+	return klogHead.ReplaceAllString(line, "")
 }
+
+func isError(line string) bool { return mentionsError.MatchString(line) && !hoststate.IsRoutine(line) }
 
 // ending returns the fatal message of a component that is not running, and its fix if it is a known one.
 func (s *Seen) ending(id model.HostID, v model.Component) (words, fix string) {
@@ -165,6 +168,8 @@ func (s *Seen) services(found record) {
 		read := "read its log on the host with `" + is.Logs + "`"
 		switch words, fix := s.ending(i.id, i.v); {
 		case fix != "": // settings has reported it
+		case words == "" && (is.Pod || is.Restarting || is.Young) && !s.applyMayHelp(i.id, i.v):
+			found.manual(i.id, read, "%s is %s", i.v, is.Word)
 		case words == "":
 			found.byApply(i.id, runApply+" to start it", "%s is %s", i.v, is.Word)
 		case s.applyMayHelp(i.id, i.v):

@@ -44,9 +44,8 @@ func (r *Report) addSandboxFailures(h leads.Host) {
 // hasOtherCause reports whether a service fails, unless the lowest one is a static pod that gets no sandbox itself.
 func hasOtherCause(h leads.Host, failures []hoststate.SandboxFailure) bool {
 	failing := h.Failing()
-	node, _, _ := strings.Cut(strings.ToLower(h.Name), ".")
 	isOfLowest := func(f hoststate.SandboxFailure) bool {
-		return failing[0].Manifest != "" && f.Namespace == metav1.NamespaceSystem && strings.HasPrefix(f.Pod, failing[0].Name+"-"+node)
+		return failing[0].Manifest != "" && f.Namespace == metav1.NamespaceSystem && strings.HasPrefix(f.Pod, failing[0].Name+"-")
 	}
 	return len(failing) > 0 && !slices.ContainsFunc(failures, isOfLowest)
 }

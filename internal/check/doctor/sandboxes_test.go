@@ -24,9 +24,8 @@ func hostWithKubeletError(message string, secondsAgo []int, frames ...string) *h
 	}
 
 	f := host.NewFrames()
-	head := []string{"state clock", fmt.Sprint(now.Unix(), "\n3600.00\n1000000"), "state end", "", "state name", "W1.example",
-		"state manifests", "/m", "state units", "Id=kubelet.service\nLoadState=loaded\nActiveState=active\n",
-		"state log kubelet.service", log.String()}
+	head := []string{"state clock", fmt.Sprint(now.Unix(), "\n3600.00\n1000000"), "state end", "", "state manifests", "/m",
+		"state units", "Id=kubelet.service\nLoadState=loaded\nActiveState=active\n", "state log kubelet.service", log.String()}
 	return hoststate.Parse(testenv.Must(f.Parse(f.Print(append(head, frames...)...))))
 }
 
@@ -38,6 +37,7 @@ func TestOneHostReportsFailingSandboxes(t *testing.T) {
 		json   = `{"msg":"Error syncing pod, skipping","err":"failed for \"web_kube-system(1f)\" with CreatePodSandboxError: @"}`
 		other  = `"Error syncing pod, skipping" err="failed to \"StartContainer\" for \"web\" with CrashLoopBackOff: @" pod="kube-system/web"`
 	)
+	ofUsersEtcd := strings.Replace(create, "web_kube-system", "etcd-0_shop", 1)
 	lasting := []int{28, 15, 2}
 	withoutEtcd := []string{"state files", "81a4 0:0 9 1 1 /m/etcd.yaml"}
 
@@ -55,7 +55,7 @@ func TestOneHostReportsFailingSandboxes(t *testing.T) {
 		"an application":      {hostWithKubeletError(strings.Replace(create, "kube-system", "shop", 1), lasting), "", true},
 		"a failing container": {hostWithKubeletError(other, lasting), "", false},
 		"etcd gets none":      {hostWithKubeletError(strings.Replace(create, "web", "etcd-w1", 1), lasting, withoutEtcd...), "runtime", true},
-		"a similar name":      {hostWithKubeletError(strings.Replace(create, "web", "etcd-0", 1), lasting, withoutEtcd...), "service", false},
+		"a user's etcd":       {hostWithKubeletError(ofUsersEtcd, lasting, withoutEtcd...), "service", false},
 		"etcd is the cause":   {hostWithKubeletError(create, lasting, withoutEtcd...), "service", false},
 	} {
 		t.Run(name, func(t *testing.T) {
