@@ -130,6 +130,9 @@ END
 	c.awaitScript(t, "the Secret is deleted", "cp1", ailmentTools+`k delete secret unreadable`)
 	c.on(t, "cp1", ailmentTools+`back $pods/kube-apiserver.yaml`)
 	c.awaitScript(t, "the API server has restarted", "cp1", `p=$(pidof kube-apiserver) && ! grep -q encryption-provider "/proc/$p/cmdline"`)
+	for _, h := range []string{"cp1", "w1"} { // after so many restarts, kube-proxy's watches can back off for a minute
+		c.awaitScript(t, h+" reaches the API through its Service", h, `curl -ksS -m 2 https://10.96.0.1/livez`)
+	}
 	c.diagnosed(t, "", "")
 }
 
