@@ -48,7 +48,8 @@ func (j judge) node(n *node) Result {
 			"small packets from pods reach %s, but packets close to the MTU of %d bytes are lost", large[0].what, n.mtu())
 	}
 	if n.kubeletErr != nil {
-		r.add(finding.Warning, "check that the kubelet is running, that the control plane nodes reach its port, and the certificates on both sides",
+		r.add(finding.Warning,
+			"check that the kubelet is running, that the control plane nodes reach its port, and the certificates on both sides",
 			"the API server could not query the kubelet, which kubectl logs and exec depend on: %v", n.kubeletErr)
 	}
 	if n.logFailure != "" {
