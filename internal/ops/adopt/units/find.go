@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -15,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Cluster is everything that was observed about a cluster.
@@ -121,7 +123,7 @@ func (c Cluster) named() (out []string) {
 			add(s.flags.One("advertise-address"))
 		}
 		for _, b := range h.Balancers {
-			for _, p := range b.Pools {
+			for _, p := range lists.Where(b.Pools, c.uses) {
 				for _, at := range p.Servers {
 					add(at)
 				}
@@ -133,6 +135,22 @@ func (c Cluster) named() (out []string) {
 	}
 	slices.Sort(out)
 	return out
+}
+
+// uses reports whether a pool may lead to the cluster's API servers or etcd. The same load balancer may serve unrelated machines.
+func (c Cluster) uses(p Pool) bool {
+	isOn := func(port string) bool { return hasPort(p.Servers, port) || hasPort(p.listen, port) }
+	isTargetOf := func(address string) bool {
+		server, err := url.Parse(address)
+		return err != nil || address != "" && isOn(portOf(server))
+	}
+
+	return slices.ContainsFunc(c.Hosts, func(h Host) bool {
+		api, runs := h.Service("kube-apiserver")
+		leadsToAPI := runs && isOn(cmp.Or(api.flags.One("secure-port"), "6443"))
+		hasClients := slices.ContainsFunc(h.Confs, func(k Kubeconfig) bool { return isTargetOf(k.Server) })
+		return leadsToAPI || hasClients || slices.ContainsFunc(api.flags.List("etcd-servers"), isTargetOf)
+	})
 }
 
 // askNodes lists the nodes through an API server, using the credentials of the controller manager on the same host. They are held in
