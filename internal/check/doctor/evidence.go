@@ -92,7 +92,8 @@ func (r Report) evidence() string {
 	for _, e := range r.Logs {
 		quotes := func(f finding.Finding) bool {
 			isWhole := strings.Contains(f.Problem+strings.Join(f.Symptoms, "\n"), e.Message)
-			return f.Host == e.Host && (isWhole || isSameSandboxError(e.Message, f.Problem))
+			isParaphrased := f.Check != "runtime" && isSameSandboxError(e.Message, f.Problem) // that check names pods, not their error
+			return f.Host == e.Host && (isWhole || isParaphrased)
 		}
 		if !slices.ContainsFunc(r.Causes, quotes) {
 			b.WriteString(e.String() + "\n")

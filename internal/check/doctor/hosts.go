@@ -168,16 +168,26 @@ func (s *Seen) services(found record) {
 		read := "read its log on the host with `" + is.Logs + "`"
 		switch words, fix := s.ending(i.id, i.v); {
 		case fix != "": // settings has reported it
-		case words == "" && (is.Pod || is.Restarting || is.Young) && !s.applyMayHelp(i.id, i.v):
+		case words == "" && is.Pod && !s.applyMayHelp(i.id, i.v) && !s.lacksImages(i.id):
+			found.manual(i.id, read+"; if it has none, look for its name in `journalctl -n 200 -u kubelet`", "%s is %s", i.v, is.Word)
+		case words == "" && !is.Pod && (is.Restarting || is.Young) && !s.applyMayHelp(i.id, i.v):
 			found.manual(i.id, read, "%s is %s", i.v, is.Word)
 		case words == "":
 			found.byApply(i.id, runApply+" to start it", "%s is %s", i.v, is.Word)
 		case s.applyMayHelp(i.id, i.v):
 			found.byApply(i.id, runApply+"; or, if it keeps exiting, "+read, "%s is %s; from its log: %s", i.v, is.Word, words)
-		default:
+		case mentionsError.MatchString(words):
 			found.manual(i.id, "correct the cause of that error; "+read, "%s is %s; from its log: %s", i.v, is.Word, words)
+		default:
+			found.manual(i.id, read, "%s is %s; from its log: %s", i.v, is.Word, words)
 		}
 	}
+}
+
+// lacksImages reports whether an apply would import images on a host.
+func (s *Seen) lacksImages(id model.HostID) bool {
+	present, known := s.Have.Hosts[id].Images.Get()
+	return known && !s.Goal.Want.Hosts[id].Images.Or(present).Without(present).IsEmpty()
 }
 
 // applyMayHelp reports whether an apply would do more for a component that has exited than systemd or the kubelet does by restarting it.

@@ -39,15 +39,26 @@ func (r *Report) addSandboxFailures(h leads.Host) {
 	r.add(finding.Finding{Level: finding.Error, Check: "runtime", Host: h.Name, Problem: problem,
 		Fix: "check the container runtime, its sandbox image and the network plugin; " + nextFor(kubelet)}, []string{"disk"})
 	r.Logs = append(r.Logs, entry)
+
+	// A pod is taken for the static pod by its name alone, so that one's own error is shown too.
+	if failing := h.Failing(); len(failing) > 0 && len(failing[0].Errors) > 0 {
+		r.Logs = append(r.Logs, leads.EntryOf(h, failing[0]))
+	}
 }
 
-// hasOtherCause reports whether a service fails, unless the lowest one is a static pod that gets no sandbox itself.
+// hasOtherCause reports whether a service fails, unless the lowest one is a static pod that gets no sandbox and has logged no fatal error.
 func hasOtherCause(h leads.Host, failures []hoststate.SandboxFailure) bool {
 	failing := h.Failing()
-	isOfLowest := func(f hoststate.SandboxFailure) bool {
-		return failing[0].Manifest != "" && f.Namespace == metav1.NamespaceSystem && strings.HasPrefix(f.Pod, failing[0].Name+"-")
+	if len(failing) == 0 {
+		return false
 	}
-	return len(failing) > 0 && !slices.ContainsFunc(failures, isOfLowest)
+
+	lowest := failing[0]
+	hasExited := slices.ContainsFunc(lowest.Errors, func(e hoststate.LoggedError) bool { return e.Fatal })
+	getsNoSandbox := slices.ContainsFunc(failures, func(f hoststate.SandboxFailure) bool {
+		return f.Namespace == metav1.NamespaceSystem && strings.HasPrefix(f.Pod, lowest.Name+"-")
+	})
+	return lowest.Manifest == "" || hasExited || !getsNoSandbox
 }
 
 // persist reports whether failures have gone on for a while, and have not ended.

@@ -70,3 +70,24 @@ func TestOneHostReportsFailingSandboxes(t *testing.T) {
 		})
 	}
 }
+
+func TestSandboxFailuresHideNoErrorOfAStaticPod(t *testing.T) {
+	const ofJob = `"Error syncing pod, skipping" err="with CreatePodSandboxError: @" pod="kube-system/etcd-backup-2891-x"`
+
+	for level, firstCheck := range map[string]string{"fatal": "service", "error": "runtime"} {
+		log := `2026-03-01T11:59:50Z stderr F {"level":"` + level + `","msg":"failed to open WAL"}`
+		r := JudgeHost(hostWithKubeletError(ofJob, []int{28, 15, 2},
+			"state files", "81a4 0:0 9 1 1 /m/etcd.yaml", "state log /var/log/pods/kube-system_etcd-w1_1f/etcd", log))
+
+		if r.Causes[0].Check != firstCheck || !strings.Contains(r.Text(), "failed to open WAL") {
+			t.Errorf("%s: got:\n%s", level, r.Text())
+		}
+	}
+}
+
+func TestSandboxErrorOfAPodWithALongNameIsShown(t *testing.T) {
+	const message = `"Error syncing pod, skipping" err="with CreatePodSandboxError: sandbox: @" ` +
+		`pod="kube-system/kube-apiserver-ip-10-0-12-34.eu-central-1.compute.internal"`
+
+	testenv.Contains(t, JudgeHost(hostWithKubeletError(message, []int{28, 15, 2})).Text(), "no luck")
+}
