@@ -92,11 +92,11 @@ func (a *adopting) run(cmd *cobra.Command) error {
 		if user != a.ssh.User || port != a.ssh.Port {
 			seed.SSH = &spec.SSH{User: user, Port: port}
 		}
-		seed.Host = a.reach(cmd, spec.Host{Name: address, Address: address, SSH: seed.SSH})
+		seed.Host = a.reach(cmd, a.ssh, spec.Host{Name: address, Address: address, SSH: seed.SSH})
 		o.Seeds = append(o.Seeds, seed)
 	}
 	o.SSH = a.ssh
-	o.Connect = func(name, address string) host.Host { return a.reach(cmd, spec.Host{Name: name, Address: address}) }
+	o.Connect = func(name, address string) host.Host { return a.reach(cmd, a.ssh, spec.Host{Name: name, Address: address}) }
 	defer func() {
 		for _, s := range o.Seeds {
 			_ = s.Host.Close() // nothing was written
@@ -217,9 +217,9 @@ func (o formOrFile) Set(s string) error {
 }
 
 // reach prepares the connection to a host, with the same defaults as a cluster file.
-func (a *adopting) reach(cmd *cobra.Command, h spec.Host) host.Host {
-	file := spec.Default(&spec.Cluster{Spec: spec.Spec{SSH: a.ssh, Hosts: []spec.Host{h}}}, ".")
-	return connect(a.config(cmd, file, file.Spec.Hosts[0]))
+func (t *target) reach(cmd *cobra.Command, ssh spec.SSH, h spec.Host) host.Host {
+	file := spec.Default(&spec.Cluster{Spec: spec.Spec{SSH: ssh, Hosts: []spec.Host{h}}}, ".")
+	return connect(t.config(cmd, file, file.Spec.Hosts[0]))
 }
 
 // loginOf parses [user@]address[:port]. Port 0 means the default.

@@ -10,6 +10,9 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 )
 
+// discoveredFile is what messages call a cluster file that exists only in memory.
+const discoveredFile = "this cluster's file"
+
 // showFirstPlan plans the cluster file that adopt has written. The result does not affect the exit code.
 func (a *adopting) showFirstPlan(cmd *cobra.Command, file []byte) {
 	p, err := firstPlan(cmd, file)
@@ -21,7 +24,7 @@ func (a *adopting) showFirstPlan(cmd *cobra.Command, file []byte) {
 }
 
 func firstPlan(cmd *cobra.Command, file []byte) (plan.Plan, error) {
-	s, err := (&target{file: "this cluster's file", text: file}).open(cmd, artifactNames)
+	s, err := (&target{file: discoveredFile, text: file}).open(cmd, artifactNames)
 	if err != nil {
 		return plan.Plan{}, err
 	}

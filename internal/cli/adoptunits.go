@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 
@@ -19,8 +20,8 @@ type adoptUnitsDoc struct {
 	units.Report
 }
 
-// units reports on a control plane of hand-written units, and writes its cluster file if that is possible.
-func (a *adopting) units(cmd *cobra.Command, o adopt.Options, by adopt.UnitsError) error {
+// findUnits inspects a control plane of hand-written units, and also returns the options for its cluster file.
+func findUnits(ctx context.Context, o adopt.Options) (units.Cluster, units.Options) {
 	var hosts []host.Host
 	of := map[string]spec.Host{}
 	for _, s := range o.Seeds {
@@ -28,7 +29,12 @@ func (a *adopting) units(cmd *cobra.Command, o adopt.Options, by adopt.UnitsErro
 		of[s.Host.Name()] = spec.Host{Address: s.Address, SSH: s.SSH}
 	}
 	options := units.Options{Name: o.Name, SSH: o.SSH, Of: of, Now: o.Now, CAKey: o.CAKey, CAKeyFile: o.CAKeyFile}
-	found := units.Find(cmd.Context(), hosts, options.CAKey, o.Connect)
+	return units.Find(ctx, hosts, options.CAKey, o.Connect), options
+}
+
+// units reports on a control plane of hand-written units, and writes its cluster file if that is possible.
+func (a *adopting) units(cmd *cobra.Command, o adopt.Options, by adopt.UnitsError) error {
+	found, options := findUnits(cmd.Context(), o)
 	file, refused := found.File(options)
 	r := found.Report(file, refused)
 	if err := a.keep(r.Text()); err != nil {

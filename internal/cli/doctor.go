@@ -21,8 +21,8 @@ func doctorCommand() *cobra.Command {
 		Short: "Diagnose a cluster; check hosts, load balancers and stale references",
 		Long: `Diagnose what is wrong with a cluster and list the causes, most likely first, each with its
 fix. Nothing is changed. Exits with 1 if it finds a problem or could not query something.
-With --host, it diagnoses that host alone, and needs neither a cluster file nor a working API.
-To check all of a cluster that quorate did not create, first write its file with quorate adopt.`,
+With --host, it needs neither a cluster file nor a working API. It starts with that host; if it
+finds no fault on a control plane node, it goes on to the whole cluster, discovered as by adopt.`,
 		Args: cobra.ArbitraryArgs,
 	}
 	cmd.AddCommand(hostsCommand(), cisCommand(), doctorLBCommand(), doctorRefsCommand(), doctorUpgradeCommand())

@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/backup/hoststate"
 	"quorate.dev/quorate/internal/check/doctor"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/ops/adopt"
 )
 
 // oneHost holds the options of `doctor --host`.
@@ -18,7 +19,7 @@ type oneHost struct {
 }
 
 func (o *oneHost) flags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&o.login, "host", "", "diagnose only the host [USER@]ADDRESS[:PORT], without a cluster file")
+	cmd.Flags().StringVar(&o.login, "host", "", "start with the host [USER@]ADDRESS[:PORT], without a cluster file")
 	sshFlags(cmd.Flags(), &o.ssh)
 }
 
@@ -42,7 +43,7 @@ func (o *oneHost) diagnose(cmd *cobra.Command, t *target, f form) error {
 	case !cmd.Flags().Changed("host"):
 		return usageError{errors.New("the SSH flags need --host; a cluster file has these settings in spec.ssh")}
 	case cmd.Flags().Changed("file"):
-		return usageError{errors.New("pass either --host, for one host, or --file, for the whole cluster")}
+		return usageError{errors.New("pass either --host or --file")}
 	}
 
 	user, address, port, err := loginOf(o.login)
@@ -52,8 +53,7 @@ func (o *oneHost) diagnose(cmd *cobra.Command, t *target, f form) error {
 	o.ssh.User = user
 	o.ssh.Port = port
 
-	file := spec.Default(&spec.Cluster{Spec: spec.Spec{SSH: o.ssh, Hosts: []spec.Host{{Name: address, Address: address}}}}, ".")
-	h := connect(t.config(cmd, file, file.Spec.Hosts[0]))
+	h := t.reach(cmd, o.ssh, spec.Host{Name: address, Address: address})
 	defer h.Close()
 
 	state, err := hoststate.Read(cmd.Context(), h)
@@ -61,5 +61,11 @@ func (o *oneHost) diagnose(cmd *cobra.Command, t *target, f form) error {
 		return err
 	}
 	r := doctor.JudgeHost(state)
+	if r.OK() {
+		r = o.widen(cmd, t, adopt.Seed{Address: address, Host: h}, r)
+	}
+	if err := cmd.Context().Err(); err != nil {
+		return err
+	}
 	return f.findings(cmd, r.Text(), "doctor", r, r.OK())
 }

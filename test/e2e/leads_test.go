@@ -22,15 +22,22 @@ func testDoctorLeads(t *testing.T, c *cluster) {
 	c.config = run(t, c.dir, "kubeconfig", "--host", "cp1", "-f", c.File).want(t, 0).out
 	for _, h := range []string{"cp1", "w1"} {
 		c.kubectl(t, h, "version", "--client") // installs k
-		c.doctorOn(t, h).want(t, 0)
+		c.on(t, h, `rm -rf /run/quorate/digests`)
+	}
+	c.doctorOn(t, "cp1").want(t, 0).says(t, "checked without a file")
+	c.doctorOn(t, "w1").want(t, 0).says(t, "the rest of the cluster was not checked")
+	for _, h := range []string{"cp1", "w1"} {
+		c.hasNone(t, h, `ls -d /run/quorate/digests 2>/dev/null || true`)
 	}
 
+	t.Run("first contact with an edited object", c.findsEditedObject)
 	t.Run("first contact without the API", c.findsMissingVolume)
 	t.Run("API server that is not ready", c.findsReplacedEncryptionKey)
 	c.on(t, "cp1", `[ ! -e `+lastWorking+` ]`)
 
 	c.edit(t, func(f *spec.Cluster) { f.Spec.Hosts[1].Labels = map[string]string{"example.org/recorded": "yes"} })
 	c.apply(t).want(t, 0)
+	c.doctorOn(t, "cp1").want(t, 0).says(t, "only the services", "already belongs to the quorate cluster")
 	for _, h := range []string{"cp1", "w1"} {
 		c.on(t, h, `cd `+lastWorking+` && [ -s state.json ] && [ -z "$(find . -perm /077)" ] && [ "$(du -sk . | cut -f 1)" -lt 1024 ] &&
 	! grep -rE 'PRIVATE KEY|LS0tLS1CRUdJTi' .`)
@@ -46,7 +53,6 @@ printf '%s\n' '[Service]' 'Environment=LOGIN=hush-hush' 'WorkingDirectory=/gone'
 systemctl daemon-reload; systemctl restart kubelet; true`)
 		c.undoes(t, "w1", "lead: w1: /etc/systemd/system/kubelet.service.d/90-tuning.conf", "CHDIR")
 	})
-	t.Run("edited object", c.findsEditedObject)
 	t.Run("missing network plugin", c.findsMissingPlugin)
 	t.Run("idle kube-proxy", c.findsIdleKubeProxy)
 	t.Run("slow crash loop", c.findsSlowCrashLoop)
@@ -167,8 +173,9 @@ func (c *cluster) findsEditedObject(t *testing.T) {
 sed 's/loadbalance/loadbalancer/' /root/dns | k replace -f -; `+restart)(t, c)
 
 	shows(t, func() result { return run(t, c.dir, "status", "-f", c.File) }, "DOWN: ", "kube-system/coredns has 0 of 2 pods ready")
-	c.doctorShows(t, "loadbalancer",
-		"lead: the ConfigMap kube-system/coredns was written by kubectl-replace")
+	const lead = "lead: the ConfigMap kube-system/coredns was written by kubectl-replace"
+	c.doctorShows(t, "loadbalancer", lead)
+	shows(t, func() result { return c.doctorOn(t, "cp1") }, "loadbalancer", lead)
 
 	by("cp1", "k replace -f /root/dns; "+restart)(t, c)
 	c.diagnosed(t, "", "")

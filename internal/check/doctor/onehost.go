@@ -18,7 +18,7 @@ func JudgeHost(state *hoststate.State) Report {
 		Notes: []string{}, Pending: []plan.About{}}
 	name := plain.Line(state.Name)
 	r.Skipped = []string{"only the services, certificates and disks of " + name + " were checked; for the whole cluster, run " +
-		"`quorate adopt`, which changes nothing, and then `quorate doctor`"}
+		"`quorate doctor` with its file; if there is none, `quorate adopt` writes it and changes nothing"}
 	if len(state.Services) == 0 {
 		r.Unknown = append(r.Unknown, "no Kubernetes component was found on "+name)
 	}
