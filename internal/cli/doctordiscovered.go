@@ -18,16 +18,13 @@ import (
 	"quorate.dev/quorate/internal/util/plain"
 )
 
-// notDiscovered means that a cluster cannot be diagnosed without its file, for a reason that need not be a fault.
-type notDiscovered struct{ error }
-
 // widen returns the diagnosis of a host's whole cluster, or else the host's own report with the reason why that is all.
 func (o *oneHost) widen(cmd *cobra.Command, t *target, seed adopt.Seed, own doctor.Report) doctor.Report {
 	fmt.Fprintf(cmd.ErrOrStderr(), "No fault was found on %s itself; looking for the rest of its cluster.\n", seed.Address)
 	whole, err := o.diagnoseDiscovered(cmd, t, seed)
 
 	switch {
-	case errors.As(err, &notDiscovered{}):
+	case errors.Is(err, adopt.ErrManaged), errors.Is(err, adopt.ErrNoControlPlane):
 		own.Skipped = append(own.Skipped, "the rest of the cluster was not checked: "+plain.Line(err.Error()))
 		return own
 	case err != nil:
@@ -61,7 +58,7 @@ func (o *oneHost) diagnoseDiscovered(cmd *cobra.Command, t *target, seed adopt.S
 	// Such a cluster has a file of its own, and advice that is based on another one could harm it.
 	for _, id := range slices.Sorted(maps.Keys(ob.Facts)) {
 		if cluster := ob.Facts[id].Marker; cluster != "" {
-			return doctor.Report{}, notDiscovered{fmt.Errorf("%s already belongs to the quorate cluster %q", id, cluster)}
+			return doctor.Report{}, fmt.Errorf("%s %w %q", id, adopt.ErrManaged, cluster)
 		}
 	}
 
@@ -75,30 +72,13 @@ func (o *oneHost) diagnoseDiscovered(cmd *cobra.Command, t *target, seed adopt.S
 func discoverFile(ctx context.Context, o adopt.Options) ([]byte, error) {
 	survey, err := adopt.Inspect(ctx, o)
 	if errors.As(err, &adopt.UnitsError{}) {
-		return discoverUnitsFile(ctx, o)
+		found, options := findUnits(ctx, o)
+		return found.File(options)
 	}
 	if err != nil {
-		return nil, notDiscovered{err}
+		return nil, err
 	}
 
 	text, _, err := survey.Make()
-	if err != nil {
-		return nil, notDiscovered{err}
-	}
-	return text, nil
-}
-
-func discoverUnitsFile(ctx context.Context, o adopt.Options) ([]byte, error) {
-	found, options := findUnits(ctx, o)
-	for _, h := range found.Hosts {
-		if h.Problem != "" {
-			return nil, fmt.Errorf("%s could not be inspected: %s", h.Name, h.Problem)
-		}
-	}
-
-	text, err := found.File(options)
-	if err != nil {
-		return nil, notDiscovered{err}
-	}
-	return text, nil
+	return text, err
 }

@@ -66,6 +66,12 @@ type Survey struct {
 	Options  Options
 }
 
+// The errors of Inspect that do not suggest a fault.
+var (
+	ErrManaged        = errors.New("already belongs to the quorate cluster")
+	ErrNoControlPlane = errors.New("none of the given hosts is a control plane node")
+)
+
 // Inspect discovers a cluster from its seeds.
 func Inspect(ctx context.Context, o Options) (Survey, error) {
 	f := Survey{Options: o}
@@ -79,8 +85,8 @@ func Inspect(ctx context.Context, o Options) (Survey, error) {
 		return f, noControlPlane(o.Seeds, seen)
 	}
 	if cluster := seen[first].Marker; cluster != "" {
-		return f, fmt.Errorf("%s already belongs to the quorate cluster %q; its file is stored in the cluster: kubectl -n kube-system get "+
-			"configmap quorate-cluster -o yaml", o.Seeds[first].Address, cluster)
+		return f, fmt.Errorf("%s %w %q; its file is stored in the cluster: kubectl -n kube-system get "+
+			"configmap quorate-cluster -o yaml", o.Seeds[first].Address, ErrManaged, cluster)
 	}
 	if unit := seen[first].apiUnit(); unit != "" {
 		return f, UnitsError{Host: o.Seeds[first].Address, Unit: unit}
@@ -153,7 +159,7 @@ func noControlPlane(seeds []Seed, seen []Seen) error {
 	if len(unreached) > 0 {
 		return errors.New(strings.Join(append(unreached, others...), "; "))
 	}
-	return errors.New("none of the given hosts is a control plane node: " + strings.Join(others, "; ") + "; next: name one with --host")
+	return fmt.Errorf("%w: %s; next: name one with --host", ErrNoControlPlane, strings.Join(others, "; "))
 }
 
 // machine returns the first machine that matches, or else adds one.

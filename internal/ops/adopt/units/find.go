@@ -139,6 +139,11 @@ func (c Cluster) named() (out []string) {
 
 // uses reports whether a pool may lead to the cluster's API servers or etcd. The same load balancer may serve unrelated machines.
 func (c Cluster) uses(p Pool) bool {
+	inheritsPort := slices.ContainsFunc(p.Servers, func(server string) bool { return net.ParseIP(server) != nil })
+	if inheritsPort {
+		return true
+	}
+
 	isOn := func(port string) bool { return hasPort(p.Servers, port) || hasPort(p.listen, port) }
 	isTargetOf := func(address string) bool {
 		server, err := url.Parse(address)
