@@ -159,6 +159,21 @@ func TestLeaders(t *testing.T) {
 	}
 }
 
+func TestLeaseOfAComponentThatNoHostHas(t *testing.T) {
+	for age, want := range map[time.Duration]string{
+		time.Second: "",
+		time.Minute: "leader: no host is known to run kube-scheduler, and its Lease was last renewed 1m0s ago",
+	} {
+		ob := observed(service.State{})
+		ob.Goal.Want.Edit("cp1", func(h *model.Host) { h.Components[model.Scheduler].Running = model.Is("") })
+
+		_, got := query(t, ob, func(resource string) string { return map[string]string{"leases": schedulerLease(age)}[resource] })
+		if got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
 func TestLeaseMayStayExpiredAfterAnOutageOfTheAPI(t *testing.T) {
 	ob := observed(service.State{Up: true, Since: time.Hour})
 	ob.Facts["cp1"].Services[model.APIServer] = service.State{Up: true, Since: 10 * time.Second}

@@ -24,13 +24,15 @@ const (
 	defaultDuration = 15 * time.Second
 )
 
-// leaders reports the controller managers and schedulers that run while none of them leads. One without a Lease is not judged.
+// leaders reports the controller managers and schedulers that run while none of them leads, or that no host has. One without a Lease
+// is not judged.
 func (c *checker) leaders(ctx context.Context) error {
 	if APIHasJustStarted(c.ob) {
 		return nil
 	}
 
-	expired, err := kubeapi.List(ctx, c.get, leasesPath, nil, func(l coordinationv1.Lease) bool { return len(c.idle(l)) > 0 })
+	isSuspect := func(l coordinationv1.Lease) bool { return len(c.idle(l)) > 0 || c.isAbandoned(l) }
+	expired, err := kubeapi.List(ctx, c.get, leasesPath, nil, isSuspect)
 	if err != nil || len(expired) == 0 {
 		return err
 	}
@@ -47,6 +49,9 @@ func (c *checker) leaders(ctx context.Context) error {
 		for _, id := range c.idle(l) {
 			c.problem(c.leaderless(id, l))
 		}
+		if c.isAbandoned(l) {
+			c.problem(c.abandoned(l))
+		}
 	}
 	return err
 }
@@ -56,14 +61,44 @@ func componentOf(l coordinationv1.Lease) (model.Component, bool) {
 	return lists.Find(elected, func(component model.Component) bool { return component.String() == l.Name })
 }
 
+// takeoverTime is how long another process may need to take a Lease that is no longer renewed.
+func takeoverTime(l coordinationv1.Lease) time.Duration {
+	return max(defaultDuration, time.Duration(*l.Spec.LeaseDurationSeconds)*time.Second) + renewTime
+}
+
+func (c *checker) hasExpired(l coordinationv1.Lease) bool {
+	return l.Spec.RenewTime != nil && l.Spec.LeaseDurationSeconds != nil && c.age(l.Spec.RenewTime.Time) >= takeoverTime(l)
+}
+
+// isAbandoned reports whether a Lease has expired, and the cluster file lists no host for its component. That happens if the component
+// was already gone when the cluster was adopted.
+func (c *checker) isAbandoned(l coordinationv1.Lease) bool {
+	component, ok := componentOf(l)
+	if !ok || !c.hasExpired(l) {
+		return false
+	}
+
+	for id, wanted := range c.ob.Goal.Want.Hosts {
+		if wanted.Runs(component) || c.ob.Facts[id].Services[component].Up {
+			return false
+		}
+	}
+	return true
+}
+
+func (c *checker) abandoned(l coordinationv1.Lease) finding.Finding {
+	component, _ := componentOf(l)
+	return finding.Finding{Check: LeaderCheck, Details: component,
+		Problem: fmt.Sprintf("no host is known to run %s, and its Lease was last renewed %s ago", component,
+			c.age(l.Spec.RenewTime.Time).Round(time.Second)),
+		Fix: "restore its unit or manifest on the control plane nodes and start it; or, if it runs elsewhere without leader election, " +
+			"run `kubectl -n kube-system delete lease " + l.Name + "`"}
+}
+
 // idle returns the hosts whose process has had time to take an expired Lease.
 func (c *checker) idle(l coordinationv1.Lease) (hosts []model.HostID) {
 	component, ok := componentOf(l)
-	if !ok || l.Spec.RenewTime == nil || l.Spec.LeaseDurationSeconds == nil {
-		return nil
-	}
-	duration := max(defaultDuration, time.Duration(*l.Spec.LeaseDurationSeconds)*time.Second)
-	if c.age(l.Spec.RenewTime.Time) < duration+renewTime {
+	if !ok || !c.hasExpired(l) {
 		return nil
 	}
 
@@ -72,7 +107,7 @@ func (c *checker) idle(l coordinationv1.Lease) (hosts []model.HostID) {
 		switch {
 		case process.Up && !usesLease(process.Argv, l.Name):
 			return nil
-		case process.Up && process.Since > duration+renewTime: // a new process waits for a whole duration, however old the Lease is
+		case process.Up && process.Since > takeoverTime(l): // a new process waits for a whole duration, however old the Lease is
 			hosts = append(hosts, id)
 		}
 	}
