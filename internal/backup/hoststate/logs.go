@@ -32,9 +32,9 @@ const (
 var (
 	journalLine = regexp.MustCompile(`^(\S+) \S+ ([^\s\[:]+)(?:\[\d+\])?: (.*)`)
 	criLine     = regexp.MustCompile(`^(\S+) std(?:out|err) [FP] (.*)`)
-	// fatalMessage matches what processes log as they exit, in the formats of klog, zap, logrus and the flag packages.
+	// fatalMessage matches what processes log as they exit, in the formats of klog, zap, logrus, nginx and the flag packages.
 	fatalMessage = regexp.MustCompile(`^F\d{4} |"command failed"|^Error: |^panic: |"level":"(fatal|panic)"|level=fatal|^flag provided|` +
-		`run\.go:\d+\]|^containerd: `)
+		`run\.go:\d+\]|^containerd: |^nginx: \[emerg\] `)
 	loggerHeader = regexp.MustCompile(`^[IWEF]\d{4} [^\]]*\] |^time="[^"]*" level=\w+ (msg=)?`)
 	// unitOutcome matches the messages of systemd that say only that a unit has failed.
 	unitOutcome = regexp.MustCompile(`Failed with result|^Failed to start |[Mm]ain process exited.*status=(\d\d?|1\d\d|25\d)/|entered failed state|\.service failed\.$`)
@@ -92,15 +92,19 @@ func withoutHeader(message string) string {
 func parseLog(log []string) (entries []LoggedError) {
 	for _, line := range log {
 		e, ok := parseLine(line)
-		if ok {
+		precedes := func(before LoggedError) bool { return e.Last.Sub(before.Last) <= time.Second }
+		last := lists.Where(entries, precedes)
+
+		// That a command such as ExecStartPre has failed is of interest only if it has not said why.
+		addsNothing := len(last) > 0 && strings.Contains(strings.ToLower(e.Text), "control process exited, code=exited")
+		if ok && !addsNothing {
 			entries = append(entries, e)
 			continue
 		}
 
-		precedes := func(before LoggedError) bool { return e.Last.Sub(before.Last) <= time.Second }
-		last := lists.Where(entries, precedes)
 		isExplained := slices.ContainsFunc(last, func(before LoggedError) bool { return before.Fatal })
-		if strings.Contains(e.Text, "Failed with result 'exit-code'") && len(last) > 0 && !isExplained {
+		isExit := addsNothing || strings.Contains(e.Text, "Failed with result 'exit-code'")
+		if isExit && len(last) > 0 && !isExplained {
 			entries[len(entries)-1].Fatal = true
 		}
 	}

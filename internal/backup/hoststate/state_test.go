@@ -81,6 +81,26 @@ func TestLastWordsComeFirst(t *testing.T) {
 	}
 }
 
+func TestErrorOfAControlProcessIsNotHiddenByItsExit(t *testing.T) {
+	const (
+		systemd = "2026-03-01T11:59:55+00:00 w1 systemd[1]: "
+		exit    = "kubelet.service: Control process exited, code=exited, status=1/FAILURE"
+		module  = `nginx: [emerg] dlopen() "/m.so" failed`
+	)
+	for want, log := range map[string]string{
+		exit:           "",
+		"cannot mount": journal(5, "cannot mount"),
+		module:         journal(5, module) + journal(5, "nginx: configuration file /n.conf test failed"),
+	} {
+		log += systemd + exit + "\n" + systemd + "kubelet.service: Failed with result 'exit-code'.\n"
+
+		got := parsed(unit("kubelet", "activating", "auto-restart", "enabled"), "state log kubelet.service", log).Services[0].Errors
+		if !got[0].Fatal || got[0].Text != want {
+			t.Errorf("got %+v, want %s", got, want)
+		}
+	}
+}
+
 func TestLogFormats(t *testing.T) {
 	for _, line := range []string{
 		`2026-03-01T12:00:00.123456789Z stderr F {"level":"fatal","ts":"x","msg":"failed to start","error":"no space"}`,

@@ -36,7 +36,7 @@ in_time() { [ "$(date +%s)" -lt "$deadline" ]; }
 
 # errors: a filter that keeps the last lines that may be errors, in the formats of klog, zap, logrus and systemd.
 errors() {
-	grep -aiE '[ "][EF][0-9]{4} |error|fail|fatal|panic|invalid|unknown|denied|cannot|could not|unable|no such|not defined|status=2[0-4][0-9]/' |
+	grep -aiE '[ "][EF][0-9]{4} |error|fail|fatal|panic|\[emerg\]|invalid|unknown|denied|cannot|could not|unable|no such|not defined|status=2[0-4][0-9]/' |
 		grep -avE '[ "][IW][0-9]{4} |level=(info|debug)|level\\?":\\?"(info|debug)|(\]:| F) {3}|(\]:| F) 	' | tail -n 60 | cut -c 1-1500
 }
 
