@@ -24,7 +24,10 @@ func (o *oneHost) widen(cmd *cobra.Command, t *target, seed adopt.Seed, own doct
 	whole, err := o.diagnoseDiscovered(cmd, t, seed)
 
 	switch {
-	case errors.Is(err, adopt.ErrManaged), errors.Is(err, adopt.ErrNoControlPlane):
+	case errors.Is(err, adopt.ErrNoControlPlane):
+		own.Skipped = append(own.Skipped, "the rest of the cluster was not checked; for that, pass a control plane node to --host")
+		return own
+	case errors.Is(err, adopt.ErrManaged):
 		own.Skipped = append(own.Skipped, "the rest of the cluster was not checked: "+plain.Line(err.Error()))
 		return own
 	case err != nil:
