@@ -142,17 +142,20 @@ END
 	c.diagnosed(t, "", "")
 }
 
+const undoAdvice = "unless that is intended, run there: "
+
+var undoCommand = regexp.MustCompile(undoAdvice + "(.*)")
+
 // undoes runs the command of the first lead, which must repair the cluster.
 func (c *cluster) undoes(t *testing.T, host string, texts ...string) {
-	const advice = "unless that is intended, run there: "
-	texts = append(texts, advice)
+	texts = append(texts, undoAdvice)
 	alone := shows(t, func() result { return c.doctorOn(t, host) }, texts...)
 	screen := c.doctorShows(t, texts...)
 	if strings.Contains(alone+screen, "hush") {
 		t.Error("doctor shows a secret")
 	}
 
-	c.on(t, host, regexp.MustCompile(advice + "(.*)").FindStringSubmatch(screen)[1])
+	c.on(t, host, undoCommand.FindStringSubmatch(screen)[1])
 	c.diagnosed(t, "", "")
 }
 
@@ -229,6 +232,16 @@ func (c *cluster) findsIdleKubeProxy(t *testing.T) {
 
 	by("cp1", fmt.Sprintf(subject, "kube-proxy")+restart)(t, c)
 	c.diagnosed(t, "", "")
+}
+
+// findsDeletedUnit needs a record on the host, and puts the unit back by the command in doctor's lead.
+func (c *cluster) findsDeletedUnit(t *testing.T, host, unit string) {
+	file := "/etc/systemd/system/" + unit + ".service"
+	c.on(t, host, `systemctl stop "$2"; rm "$1"; systemctl daemon-reload`, file, unit)
+
+	screen := c.doctorShows(t, unit+".service does not exist", "lead: "+host+": "+file+" is gone", undoAdvice)
+	c.on(t, host, undoCommand.FindStringSubmatch(screen)[1])
+	c.awaitHealthyHost(t, host)
 }
 
 // findsDropIn keeps a unit from starting, and diagnoses its host without a cluster file.

@@ -122,6 +122,7 @@ func testOldUnits(t *testing.T, c *cluster) {
 	c.adoptInto(t, "expired certificates")
 	c.converge(t)
 	run(t, c.dir, "status").want(t, 0).says(t, "3 of 3 API servers respond")
+	c.findsDeletedUnit(t, "cp1", "kube-scheduler")
 	run(t, c.dir, "etcd", "snapshot", "save").want(t, 0)
 	c.usesHandmade(t, "cp1")
 	c.shrinksHandmade(t, "k8s.gcr.io/pause:3.1")

@@ -22,7 +22,9 @@ state_files() {
 		printf '%s\n' $used | sed 's,/[^/]*$,,' | grep -E 'kube|k8s|etcd|containerd|\.service\.d$'
 		printf "$AT_UNITS/%s.d\n" $names
 	} | sort -u)
-	own=$(printf '%s\n' $used $binaries /etc/hosts /etc/hostname /etc/resolv.conf /etc/fstab; timeout 3 find -H $directories -maxdepth 1)
+	# Nothing else leads to a unit that has been deleted.
+	recorded=$(grep -oE '"/[A-Za-z0-9_./@-]+\.service"' @RECORD@/state.json | tr -d '"')
+	own=$(printf '%s\n' $used $recorded $binaries /etc/hosts /etc/hostname /etc/resolv.conf /etc/fstab; timeout 3 find -H $directories -maxdepth 1)
 	[ $? -le 1 ] || { deadline=0; return 0; }
 	paths=$({
 		printf '%s\n' "$own"

@@ -114,6 +114,7 @@ var checks = []struct {
 	{"kubelet-certificate", risks("kubelet-certificate"), "node-files clock certificates token"},
 	{model.FilesCheck, (*Seen).lostFiles, "node-files token"},
 	{model.FilesCheck, (*Seen).lostManifests, "node-files moved"},
+	{model.FilesCheck, manual((*Seen).lostUnits), "node-files moved"},
 	{model.FilesCheck, onHosts((*Seen).kubeletFlags), "node-files"},
 	{"version", manual((*Seen).kubeletVersions), ""},
 	{"settings", (*Seen).settings, "node-files disk"},
@@ -160,7 +161,7 @@ var checks = []struct {
 	{podnetwork.Check, (*Seen).podNetwork, "node-files clock disk certificates runtime settings service address dns-loop " +
 		"pod-network pod/proxy pod/plugin"},
 	{"pod", manual(failingPods(isOrdinary)), podCauses + " pod/proxy pod/plugin network-plugin"},
-	{health.ProxyCheck, (*Seen).kubeProxies, "node-files clock disk certificates runtime settings service pod pod/proxy"},
+	{health.ProxyCheck, (*Seen).kubeProxies, "node-files files clock disk certificates runtime settings service pod pod/proxy"},
 	{health.ControllerCheck, unhealthy(health.ControllerCheck), "service settings leader"},
 	{"taints", manual((*Seen).taints), ""},
 	{health.ServiceCheck, unhealthy(health.ServiceCheck), podCauses + " node network-plugin leader controller webhook admission taints " +

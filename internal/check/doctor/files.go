@@ -97,6 +97,37 @@ func (s *Seen) lostManifests(found record) {
 	}
 }
 
+// lostUnits reports the adopted units that no longer exist, which an apply cannot write.
+func (s *Seen) lostUnits(found say) {
+	for _, id := range s.LoggedIn() {
+		f := s.Facts[id]
+		remains := func(v model.Component) bool { return v != model.Containerd && f.Services[v].Installed }
+		if wasReinstalled := f.KubeletCert == nil && !slices.ContainsFunc(compared, remains); wasReinstalled {
+			continue
+		}
+
+		for v := range model.NumComponents {
+			if is := f.Services[v]; !is.Installed && !is.Up && s.wasAdoptedAsUnit(id, v) {
+				unit := s.Goal.LayoutOn(id).Service(v)
+				found(id, "restore this host's own file from a backup or its package, and run `systemctl daemon-reload` and "+
+					"`systemctl enable --now "+unit+"`", "%s is not running, and %s does not exist", v, unit)
+			}
+		}
+	}
+}
+
+// wasAdoptedAsUnit is false for a unit that an apply would copy from another host.
+func (s *Seen) wasAdoptedAsUnit(id model.HostID, v model.Component) bool {
+	h := s.Goal.Host(id)
+	if !h.Origin.Found() || h.Services[v] == nil || h.Inputs.Pods[v] {
+		return false
+	}
+
+	_, isUnit := h.Services[v].Kind.(service.Adopted)
+	isCopy := slices.Contains(s.Goal.Cloned(), v) && !slices.Contains(s.Goal.File.Spec.Adopted.Runs[v.String()], string(id))
+	return isUnit && !isCopy
+}
+
 // alteredFiles reports quorate's own files and binaries that something else has changed.
 func (s *Seen) alteredFiles(found say) {
 	for _, id := range s.LoggedIn() {
