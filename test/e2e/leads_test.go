@@ -248,7 +248,7 @@ func (c *cluster) findsDeletedUnit(t *testing.T, host, unit string) {
 func (c *cluster) findsDropIn(t *testing.T, host, unit string) {
 	dropIn := "/etc/systemd/system/" + unit + ".service.d/90-tuning.conf"
 	const restart = `systemctl daemon-reload; systemctl reset-failed "$2"; systemctl restart "$2"`
-	c.doctorOn(t, host).want(t, 0)
+	c.doctorOn(t, host).says(t, hostIsHealthy)
 
 	c.on(t, host, `mkdir -p "${1%/*}"; printf '%s\n' '[Service]' 'WorkingDirectory=/gone' >"$1"; `+restart+"; true", dropIn, unit)
 	shows(t, func() result { return c.doctorOn(t, host) }, dropIn, "CHDIR")
@@ -257,9 +257,12 @@ func (c *cluster) findsDropIn(t *testing.T, host, unit string) {
 	c.awaitHealthyHost(t, host)
 }
 
+// hostIsHealthy is doctor's verdict on the host itself. Its exit code may be that of the cluster, and some fixtures have no kube-proxy.
+const hostIsHealthy = "No fault was found on "
+
 func (c *cluster) awaitHealthyHost(t *testing.T, host string) {
 	eventually(t, "the host is healthy again", func() error {
-		if r := c.doctorOn(t, host); r.code != 0 {
+		if r := c.doctorOn(t, host); !strings.Contains(r.err, hostIsHealthy) {
 			return fmt.Errorf("exit code %d:\n%s%s", r.code, r.out, r.err)
 		}
 		return nil
