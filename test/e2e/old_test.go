@@ -121,6 +121,8 @@ func testOldUnits(t *testing.T, c *cluster) {
 	c.awaitScript(t, "etcd has started", "cp1", "pidof etcd")
 	c.adoptInto(t, "expired certificates")
 	c.converge(t)
+	// This kubelet backs off for up to 20 seconds if it has started before the API servers, and is not ready meanwhile.
+	c.on(t, "cp1", handKubectl, "wait", "--for=condition=Ready", "--timeout=60s", "node/w1")
 	run(t, c.dir, "status").want(t, 0).says(t, "3 of 3 API servers respond")
 	c.findsDeletedUnit(t, "cp1", "kube-scheduler")
 	run(t, c.dir, "etcd", "snapshot", "save").want(t, 0)
