@@ -96,7 +96,9 @@ func (a *adopting) run(cmd *cobra.Command) error {
 		o.Seeds = append(o.Seeds, seed)
 	}
 	o.SSH = a.ssh
-	o.Connect = func(name, address string) host.Host { return a.reach(cmd, a.ssh, spec.Host{Name: name, Address: address}) }
+	o.Connect = func(name, address string) host.Host {
+		return a.reach(cmd, a.ssh, spec.Host{Name: name, Address: address})
+	}
 	defer func() {
 		for _, s := range o.Seeds {
 			_ = s.Host.Close() // nothing was written

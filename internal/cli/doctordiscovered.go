@@ -44,7 +44,9 @@ func (o *oneHost) widen(cmd *cobra.Command, t *target, seed adopt.Seed, own doct
 func (o *oneHost) diagnoseDiscovered(cmd *cobra.Command, t *target, seed adopt.Seed) (doctor.Report, error) {
 	cmd.SetContext(inspect.WithoutCache(cmd.Context()))
 	options := adopt.Options{Seeds: []adopt.Seed{seed}, SSH: o.ssh, Now: time.Now()}
-	options.Connect = func(name, address string) host.Host { return t.reach(cmd, o.ssh, spec.Host{Name: name, Address: address}) }
+	options.Connect = func(name, address string) host.Host {
+		return t.reach(cmd, o.ssh, spec.Host{Name: name, Address: address})
+	}
 	text, err := discoverFile(cmd.Context(), options)
 	if err != nil {
 		return doctor.Report{}, err
