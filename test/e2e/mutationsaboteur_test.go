@@ -5,6 +5,7 @@ package e2e
 import (
 	_ "embed"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -147,6 +148,9 @@ func (s *saboteur) restartCluster(t *testing.T) {
 			s.control(t, host, verb, s.components[host])
 		}
 	}
+
+	// These keep a port that the API server has once had. It creates them again.
+	s.api.mustSend(t, http.MethodDelete, "/api/v1/namespaces/default/endpoints/kubernetes", "")
 	for _, selector := range lists.Set(lists.Map(s.objects, func(o systemObject) string { return o.podSelector })) {
 		s.replacePods(t, selector)
 	}
