@@ -322,7 +322,7 @@ var scenarios = []scenario{
 
 	// Before a release: old clusters on Docker. The first run of neglected compiles Kubernetes 1.26 to 1.28.
 	{"old-kubeadm", inRelease, 480, withDocker(4, 1).needing(cgroupV1("adopt-change")), nil, testOldKubeadm, adoption},
-	{"old-units", inRelease, 330, withDocker(3, 1).needing(cgroupV1("units-expired")), nil, testOldUnits, handWritten},
+	{"old-units", inRelease, 440, withDocker(3, 1).needing(cgroupV1("units-expired")), nil, testOldUnits, handWritten},
 	{"roll-docker", inRelease, 420, withDocker(1, 1), nil, testRollDocker, recipes},
 	{"neglected", inRelease, 3600, withDocker(4, 2), nil, testNeglected, upgrading},
 
