@@ -34,7 +34,7 @@ var (
 	criLine     = regexp.MustCompile(`^(\S+) std(?:out|err) [FP] (.*)`)
 	// fatalMessage matches what processes log as they exit, in the formats of klog, zap, logrus, nginx and the flag packages.
 	fatalMessage = regexp.MustCompile(`^F\d{4} |"command failed"|^Error: |^panic: |"level":"(fatal|panic)"|level=fatal|^flag provided|` +
-		`run\.go:\d+\]|^containerd: |^nginx: \[emerg\] `)
+		`run\.go:\d+\]|^containerd: |^(nginx:|[\d/]+ [\d:]+) \[emerg\] `)
 	loggerHeader = regexp.MustCompile(`^[IWEF]\d{4} [^\]]*\] |^time="[^"]*" level=\w+ (msg=)?`)
 	// unitOutcome matches the messages of systemd that say only that a unit has failed.
 	unitOutcome = regexp.MustCompile(`Failed with result|^Failed to start |[Mm]ain process exited.*status=(\d\d?|1\d\d|25\d)/|entered failed state|\.service failed\.$`)

@@ -85,7 +85,7 @@ func TestErrorOfAControlProcessIsNotHiddenByItsExit(t *testing.T) {
 	const (
 		systemd = "2026-03-01T11:59:55+00:00 w1 systemd[1]: "
 		exit    = "kubelet.service: Control process exited, code=exited, status=1/FAILURE"
-		module  = `nginx: [emerg] dlopen() "/m.so" failed`
+		module  = `2026/03/01 11:59:55 [emerg] 7#7: dlopen() "/m.so" failed`
 	)
 	for want, log := range map[string]string{
 		exit:           "",
