@@ -109,8 +109,8 @@ func (s *Seen) lostUnits(found say) {
 		for v := range model.NumComponents {
 			if is := f.Services[v]; !is.Installed && !is.Up && s.wasAdoptedAsUnit(id, v) {
 				unit := s.Goal.LayoutOn(id).Service(v)
-				found(id, "restore this host's own file from a backup or its package, and run `systemctl daemon-reload` and "+
-					"`systemctl enable --now "+unit+"`", "%s is not running, and %s does not exist", v, unit)
+				found(id, "restore the unit file from a backup of this host or from its package, then run `systemctl daemon-reload` and "+
+					"`systemctl enable --now "+unit+"`", "the unit %s does not exist; it ran %s when the cluster was adopted", unit, v)
 			}
 		}
 	}
