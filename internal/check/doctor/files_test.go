@@ -26,8 +26,8 @@ func TestDeletedUnitIsACause(t *testing.T) {
 		etcd, api service.State
 		want      string
 	}{
-		"healthy":     {model.FoundUnits, running, running, ""},
-		"deleted":     {model.FoundUnits, service.State{}, running,
+		"healthy": {model.FoundUnits, running, running, ""},
+		"deleted": {model.FoundUnits, service.State{}, running,
 			"the unit etcd.service does not exist; it ran etcd when the cluster was adopted"},
 		"reinstalled": {model.FoundUnits, service.State{}, service.State{}, ""},
 		"joining":     {model.OwnUnits, service.State{}, running, ""},
