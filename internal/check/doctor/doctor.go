@@ -199,8 +199,16 @@ func (s *Seen) Judge(down, unknown []string) Report {
 		r.Causes[i].Check, _, _ = strings.Cut(c.Check, "/")
 	}
 	r.addObstacles(s.Observation)
+	r.Causes = r.Causes.byUrgency()
 	s.addEvidence(&r)
 	return r
+}
+
+// byUrgency moves the warnings that explain nothing to the end, so that they cannot push an error off the first screen.
+func (c Causes) byUrgency() Causes {
+	canWait := func(f finding.Finding) bool { return f.Level != finding.Error && len(f.Symptoms) == 0 }
+	urgent := slices.DeleteFunc(slices.Clone(c), canWait)
+	return append(urgent, lists.Where(c, canWait)...)
 }
 
 func (r *Report) add(c finding.Finding, after []string) {

@@ -97,7 +97,7 @@ func (s *Seen) lostManifests(found record) {
 	}
 }
 
-// lostUnits reports the adopted units that no longer exist, which an apply cannot write.
+// lostUnits reports the adopted units that no longer exist or are masked. An apply neither writes nor unmasks them.
 func (s *Seen) lostUnits(found say) {
 	for _, id := range s.LoggedIn() {
 		f := s.Facts[id]
@@ -107,10 +107,19 @@ func (s *Seen) lostUnits(found say) {
 		}
 
 		for v := range model.NumComponents {
-			if is := f.Services[v]; !is.Installed && !is.Up && s.wasAdoptedAsUnit(id, v) {
-				unit := s.Goal.LayoutOn(id).Service(v)
-				found(id, "restore the unit file from a backup of this host or from its package, then run `systemctl daemon-reload` and "+
-					"`systemctl enable --now "+unit+"`", "the unit %s does not exist; it ran %s when the cluster was adopted", unit, v)
+			is := f.Services[v]
+			if is.Up || (is.Installed && !is.Masked) || !s.wasAdoptedAsUnit(id, v) {
+				continue
+			}
+
+			unit := s.Goal.LayoutOn(id).Service(v)
+			start := ", then run `systemctl daemon-reload` and `systemctl enable --now " + unit + "`"
+			if is.Masked {
+				found(id, "restore the unit file if it is empty, or undo the mask with `systemctl unmask "+unit+"`"+start,
+					"the unit %s is masked or empty; it ran %s when the cluster was adopted", unit, v)
+			} else {
+				found(id, "restore the unit file from a backup of this host or from its package"+start,
+					"the unit %s does not exist; it ran %s when the cluster was adopted", unit, v)
 			}
 		}
 	}

@@ -29,6 +29,8 @@ func TestDeletedUnitIsACause(t *testing.T) {
 		"healthy": {model.FoundUnits, running, running, ""},
 		"deleted": {model.FoundUnits, service.State{}, running,
 			"the unit etcd.service does not exist; it ran etcd when the cluster was adopted"},
+		"emptied": {model.FoundUnits, service.State{Installed: true, Masked: true}, running,
+			"the unit etcd.service is masked or empty; it ran etcd when the cluster was adopted"},
 		"reinstalled": {model.FoundUnits, service.State{}, service.State{}, ""},
 		"joining":     {model.OwnUnits, service.State{}, running, ""},
 	} {

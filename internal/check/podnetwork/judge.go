@@ -170,8 +170,13 @@ func (j judge) failures(n *node, r *Result) {
 		source = "pods on the host network"
 	}
 	if _, hasDNS := j.dnsService(); j.manual() && (remote || !hasDNS) {
-		level, fix = finding.Warning, "quorate does not manage this pod network; add any routes and Service proxy that the node needs"
+		level = finding.Warning
+		if !hasDNS || slices.ContainsFunc(failed, request.mayLackRoute) {
+			fix = "quorate does not manage this pod network; add any routes and Service proxy that the node needs"
+		}
 	}
+
+	first := len(r.Problems)
 	var certain []request
 	describe := func(q request) string { return fmt.Sprintf("%s (%s)", q.what, q.failure) }
 	for _, q := range failed {
@@ -200,7 +205,16 @@ func (j judge) failures(n *node, r *Result) {
 		r.add(level, fix, "%s cannot reach %s", source, strings.Join(lists.Map(certain, describe), ", "))
 		r.lost(certain...)
 	}
+
+	// DNS pods need the API to become ready, so its failure comes before theirs.
+	if slices.ContainsFunc(certain, func(q request) bool { return q.kind == toAPI }) {
+		last := len(r.Problems) - 1
+		r.Problems = slices.Concat(r.Problems[:first], r.Problems[last:], r.Problems[first:last])
+	}
 }
+
+// mayLackRoute reports whether a failed request may never have arrived. A refusal is a response.
+func (q request) mayLackRoute() bool { return q.failure != "connection refused" }
 
 // manual reports whether the pod network was set up by hand, in which case the operator must add its routes.
 func (j judge) manual() bool {

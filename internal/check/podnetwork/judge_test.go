@@ -211,3 +211,15 @@ func TestLosses(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreachableAPIComesBeforeDNSPods(t *testing.T) {
+	j := healthy()
+	j.pods[0].Status.Conditions = nil
+
+	_, text := verdicts(j, "c>dns c>api")
+
+	api, dns := strings.Index(text, "cannot reach the API"), strings.Index(text, "no DNS pod is ready")
+	if api < 0 || dns < api {
+		t.Errorf("the API is not named first:\n%s", text)
+	}
+}
