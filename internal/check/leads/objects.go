@@ -29,7 +29,8 @@ type Object struct {
 		CreationTimestamp time.Time
 		ManagedFields     []objectWrite
 	}
-	RoleRef struct{ Kind, Name string }
+	RoleRef  struct{ Kind, Name string }
+	Subjects []struct{}
 }
 
 // objectWrite is the last write of one field manager.
@@ -67,7 +68,7 @@ func (o Object) lastEdit() (last objectWrite, ok bool) {
 }
 
 func (o Objects) leads(hosts []Host) []Lead {
-	found := append(o.missingRoles(), o.recentEdits(lastSeenWorking(hosts))...)
+	found := slices.Concat(o.missingRoles(), o.emptyBindings(), o.recentEdits(lastSeenWorking(hosts)))
 
 	// A component that exits at once has hardly read an object.
 	hostsWork := !slices.ContainsFunc(hosts, func(h Host) bool {
@@ -120,7 +121,7 @@ func (o Objects) missingRoles() (found []objectLead) {
 		}
 
 		weight := weightCircumstance
-		if strings.HasPrefix(ref.Name, "system:") || strings.HasPrefix(ref.Name, "kubeadm:") {
+		if isSystemRole(ref.Name) {
 			weight = weightDamage
 		}
 		role := Object{Kind: ref.Kind}
@@ -130,6 +131,21 @@ func (o Objects) missingRoles() (found []objectLead) {
 		}
 		if !slices.ContainsFunc(found, func(l objectLead) bool { return l.Subject == role.String() }) {
 			found = append(found, leadOn(role, weight, time.Time{}, "does not exist, but "+binding.String()+" refers to it"))
+		}
+	}
+	return found
+}
+
+func isSystemRole(name string) bool {
+	return strings.HasPrefix(name, "system:") || strings.HasPrefix(name, "kubeadm:")
+}
+
+// emptyBindings returns the bindings of system roles that have no subjects. Removing a field leaves no trace in managedFields.
+func (o Objects) emptyBindings() (found []objectLead) {
+	for _, binding := range o.All {
+		isEmptyByDefault := binding.Metadata.Name == "system:node"
+		if isSystemRole(binding.RoleRef.Name) && len(binding.Subjects) == 0 && !isEmptyByDefault {
+			found = append(found, leadOn(binding, weightDamage, time.Time{}, "has no subjects, so it grants its role to nobody"))
 		}
 	}
 	return found

@@ -28,6 +28,8 @@ func TestLeadsInTheAPI(t *testing.T) {
 	binding := object("ClusterRoleBinding", "proxy")
 	binding.RoleRef.Kind = "ClusterRole"
 	binding.RoleRef.Name = "system:node-proxier"
+	empty := binding
+	binding.Subjects = make([]struct{}, 1)
 
 	for name, c := range map[string]struct {
 		objects []Object
@@ -42,6 +44,8 @@ func TestLeadsInTheAPI(t *testing.T) {
 		"an installation":      {[]Object{created("ConfigMap")}, nil},
 		"a new restriction":    {[]Object{created("NetworkPolicy")}, []string{"lead: the NetworkPolicy new was written by helm 60 s ago"}},
 		"roles were not read":  {[]Object{binding}, nil},
+		"a binding without subjects": {[]Object{empty},
+			[]string{"lead: the ClusterRoleBinding proxy has no subjects, so it grants its role to nobody"}},
 		"a deleted role": {[]Object{binding, binding, object("ClusterRole", "view")},
 			[]string{"lead: the ClusterRole system:node-proxier does not exist, but the ClusterRoleBinding proxy refers to it"}},
 	} {
