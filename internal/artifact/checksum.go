@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/localfile"
 	"quorate.dev/quorate/internal/util/wait"
 )
@@ -64,7 +65,7 @@ func (u *Upstream) digestAt(ctx context.Context, url string) (string, error) {
 }
 
 func (u *Upstream) small(ctx context.Context, url string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, stall)
+	ctx, cancel := limits.With(ctx, limits.Stall)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

@@ -12,13 +12,13 @@ import (
 
 	"oras.land/oras-go/v2/registry/remote"
 
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/localfile"
 	"quorate.dev/quorate/internal/util/wait"
 )
 
 const (
-	attempts = 5                // per download
-	stall    = 60 * time.Second // how long a connection may deliver no data
+	attempts = 5 // per download
 )
 
 // gone is a permanent error, which a retry would not fix.
@@ -74,6 +74,7 @@ func (u *Upstream) download(ctx context.Context, client remote.Client, url, want
 func attempt(ctx context.Context, client remote.Client, url, part string, tell telling) (resumed bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	stall := limits.Stretch(limits.Stall)
 	watch := time.AfterFunc(stall, func() { cancel(fmt.Errorf("no data received for %s", stall)) })
 	defer watch.Stop()
 

@@ -21,6 +21,8 @@ import (
 	"oras.land/oras-go/v2/registry/remote"
 	"oras.land/oras-go/v2/registry/remote/auth"
 	"oras.land/oras-go/v2/registry/remote/retry"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // repository reads from one repository of a registry, anonymously. Everything that is fetched by digest is verified against it.
@@ -44,7 +46,7 @@ func (u *Upstream) registry(ctx context.Context, url string) repository {
 
 // manifest fetches the manifest or index for a tag or digest.
 func (r repository) manifest(ref string) ([]byte, oci.Descriptor, error) {
-	ctx, cancel := context.WithTimeout(r.ctx, stall)
+	ctx, cancel := limits.With(r.ctx, limits.Stall)
 	defer cancel()
 	d, text, err := oras.FetchBytes(ctx, r.at, ref, oras.DefaultFetchBytesOptions)
 	return text, d, err
@@ -88,7 +90,7 @@ type pulled struct {
 func (p pulled) MediaType() (types.MediaType, error) { return p.kind, nil }
 func (p pulled) RawManifest() ([]byte, error)        { return p.text, nil }
 func (p pulled) RawConfigFile() ([]byte, error) {
-	ctx, cancel := context.WithTimeout(p.ctx, stall)
+	ctx, cancel := limits.With(p.ctx, limits.Stall)
 	defer cancel()
 	return content.FetchAll(ctx, p.at.Blobs(), p.says.Config)
 }

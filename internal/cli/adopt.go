@@ -94,6 +94,7 @@ func (a *adopting) run(cmd *cobra.Command) error {
 		}
 		seed.Host = a.reach(cmd, a.ssh, spec.Host{Name: address, Address: address, SSH: seed.SSH})
 		o.Seeds = append(o.Seeds, seed)
+		a.models = append(a.models, host.Endpoint{Name: address, Address: address})
 	}
 	o.SSH = a.ssh
 	o.Connect = func(name, address string) host.Host {

@@ -17,7 +17,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"golang.org/x/term"
 	"k8s.io/client-go/tools/clientcmd"
 
 	"quorate.dev/quorate/internal/backup/archive"
@@ -162,19 +161,10 @@ func (b *backupSource) passphrase(cmd *cobra.Command) ([]byte, error) {
 		text, err := readSecretOrPipe(b.passphraseFile)
 		return bytes.TrimRight(localfile.Text(text), "\r\n"), err
 	}
-	in, ok := cmd.InOrStdin().(*os.File)
-	if !ok || !term.IsTerminal(int(in.Fd())) {
+	if _, is := terminalOf(cmd); !is {
 		return nil, errors.New("it needs a passphrase; run the command in a terminal, or pass --passphrase-file")
 	}
-	state, err := term.MakeRaw(int(in.Fd())) // so that Ctrl-C ends the input
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = term.Restore(int(in.Fd()), state) }()
-	word, err := term.NewTerminal(struct {
-		io.Reader
-		io.Writer
-	}{in, unfiltered(cmd.ErrOrStderr())}, "").ReadPassword("Passphrase of the private key: ")
+	word, err := askSecret(cmd, "Passphrase of the private key: ")
 	if errors.Is(err, io.EOF) {
 		err = errors.New("no passphrase was entered")
 	}

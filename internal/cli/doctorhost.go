@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/backup/hoststate"
 	"quorate.dev/quorate/internal/check/doctor"
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/adopt"
 )
 
@@ -54,6 +55,7 @@ func (o *oneHost) diagnose(cmd *cobra.Command, t *target, f form) error {
 	o.ssh.Port = port
 
 	h := t.reach(cmd, o.ssh, spec.Host{Name: address, Address: address})
+	t.models = []host.Endpoint{{Name: address, Address: address}}
 	defer h.Close()
 
 	state, err := hoststate.Read(cmd.Context(), h)

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/check/refs"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 func doctorRefsCommand() *cobra.Command {
@@ -57,7 +57,7 @@ func (s *session) sayStale(cmd *cobra.Command, f form, gone map[string]string) e
 	if len(gone) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), staleTime)
+	ctx, cancel := limits.With(cmd.Context(), staleTime)
 	defer cancel()
 	ob, err := s.engine.Observe(ctx)
 	if err != nil {

@@ -22,6 +22,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/render/addon"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
@@ -274,7 +275,7 @@ func (a access) hint(cmd *cobra.Command, file *spec.Cluster) {
 	if a.server != "" || a.host != "" || file.Spec.ControlPlaneEndpoint == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), 2*time.Second)
+	ctx, cancel := limits.With(cmd.Context(), limits.Brief)
 	defer cancel()
 	if _, err := net.DefaultResolver.LookupHost(ctx, name); err == nil {
 		return

@@ -3,10 +3,14 @@ package cli
 import (
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"quorate.dev/quorate/internal/util/plain"
 )
 
 // ask asks a yes-or-no question. Any answer other than y or yes means no.
@@ -65,4 +69,25 @@ func readLine(in io.Reader) (string, error) {
 		}
 	}
 	return string(line), nil
+}
+
+// terminalOf returns a command's input, if that is a terminal.
+func terminalOf(cmd *cobra.Command) (*os.File, bool) {
+	in, isFile := cmd.InOrStdin().(*os.File)
+	return in, isFile && term.IsTerminal(int(in.Fd()))
+}
+
+// askSecret reads a line from the terminal without showing it. Ctrl-C yields io.EOF.
+func askSecret(cmd *cobra.Command, prompt string) (string, error) {
+	in, _ := terminalOf(cmd)
+	state, err := term.MakeRaw(int(in.Fd()))
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = term.Restore(int(in.Fd()), state) }()
+
+	return term.NewTerminal(struct {
+		io.Reader
+		io.Writer
+	}{in, unfiltered(cmd.ErrOrStderr())}, "").ReadPassword(plain.Line(prompt))
 }

@@ -22,6 +22,7 @@ import (
 	"quorate.dev/quorate/internal/ops/recovery"
 	"quorate.dev/quorate/internal/ops/rotate"
 	"quorate.dev/quorate/internal/reconcile/engine"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/version"
 )
 
@@ -67,10 +68,11 @@ func execute(ctx context.Context, args []string, in io.Reader, out, errOut io.Wr
 	root.SetOut(plainOut)
 	root.SetErr(plainErr)
 	begun := false
-	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) {
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		begun = true
 		plainOut.colours = coloured(out) && !isJSON(cmd)
 		plainErr.colours = coloured(errOut)
+		return setTimeoutFactor(cmd)
 	}
 	cmd, err := root.ExecuteContextC(ctx)
 	if err != nil && !begun {
@@ -80,6 +82,7 @@ func execute(ctx context.Context, args []string, in io.Reader, out, errOut io.Wr
 		err = fmt.Errorf("%w (%w)", errInterrupted, err)
 	}
 	if err != nil && !errors.Is(err, errChanges) && !errors.Is(err, errUnhealthy) {
+		err = limits.WithHint(err)
 		fail(cmd, err)
 		fmt.Fprint(plainErr, explain(cmd, err))
 	}
@@ -133,6 +136,7 @@ If something is down or lost, run: quorate help recovery`,
 	}
 	root.SetVersionTemplate("quorate {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)
+	root.PersistentFlags().Int(timeoutFactorFlag, 1, "multiply all time limits, for slow hosts or links (or set "+timeoutFactorVariable+")")
 	section(root, "Set up", adoptCommand(), initCommand(), validateCommand(), artifactsCommand(), kubeconfigCommand())
 	section(root, "Change", planCommand(), applyCommand(), rollCommand(), rotateCommand(), tokenCommand(), forgetCommand(), leaveCommand())
 	section(root, "Diagnose and test", statusCommand(), doctorCommand(), journalCommand(), supportCommand(), drillCommand(),

@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -37,6 +38,8 @@ type target struct {
 	paces     map[string]*host.Pace // by jump host
 	bastions  host.Bastions
 	lookups   host.Lookups
+	passwords host.Passwords
+	models    []host.Endpoint // see host.Config
 }
 
 func (t *target) flags(cmd *cobra.Command) {
@@ -88,6 +91,11 @@ func (t *target) open(cmd *cobra.Command, get artifactLoader) (*session, error) 
 	}
 	previous := previousAddresses(file, s.origin.File)
 	for _, h := range file.Spec.Hosts {
+		if h.Has(spec.RoleControlPlane) {
+			t.models = append(t.models, host.Endpoint{Name: h.Name, Address: h.Address})
+		}
+	}
+	for _, h := range file.Spec.Hosts {
 		config := t.config(cmd, file, h)
 		config.PreviousAddress = previous[h.Name]
 		s.hosts[model.HostID(h.Name)] = connect(config)
@@ -96,7 +104,7 @@ func (t *target) open(cmd *cobra.Command, get artifactLoader) (*session, error) 
 	s.engine.Source = source
 	s.engine.KeepVersions(func(file *spec.Cluster, arts goal.Artifacts) { s.file, s.arts = file, arts })
 	s.engine.OnSlowHosts(func(late []model.HostID, most time.Duration) {
-		fmt.Fprintf(s.errOut, "Still waiting for %s (gives up after %s)\n", plan.Hosts(late), seconds.Seconds(most))
+		fmt.Fprintf(s.errOut, "Still waiting for %s (gives up after %s without progress)\n", plan.Hosts(late), seconds.Seconds(most))
 	})
 	s.engine.SetConnector(func(d kubeapi.Departed) host.Host {
 		return connect(t.config(cmd, file, spec.Host{Name: d.Name, Address: d.Address}))
@@ -140,6 +148,14 @@ func (t *target) config(cmd *cobra.Command, file *spec.Cluster, h spec.Host) hos
 		t.paces[c.Jump] = &host.Pace{}
 	}
 	c.Pace, c.Bastions, c.Lookups = t.paces[c.Jump], &t.bastions, &t.lookups
+	c.Passwords = &t.passwords
+	c.Models = t.models
+	if cache, err := os.UserCacheDir(); err == nil {
+		c.CacheDir = filepath.Join(cache, "quorate", "ssh-logins")
+	}
+	if _, is := terminalOf(cmd); is {
+		c.AskPassword = func(prompt string) (string, error) { return askSecret(cmd, prompt) }
+	}
 	if t.acceptNew {
 		c.Confirm = func(name, fingerprint string) (bool, error) {
 			if isSet(cmd, "yes") {

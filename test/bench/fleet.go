@@ -24,6 +24,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/wait"
 	"quorate.dev/quorate/test/benchlab"
@@ -180,7 +181,7 @@ func (c *largeCluster) grow(ctx context.Context) error {
 		return err
 	}
 	recorder := &fleet.Recorder{Host: worker}
-	facts := inspect.Probe(ctx, recorder, ob.Goal, template, inspect.MostTime)
+	facts := inspect.Probe(ctx, recorder, ob.Goal, template, limits.SlowProbe)
 	if facts.Err != nil {
 		return facts.Err
 	}

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/observe/collect"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/testenv"
 	"quorate.dev/quorate/test/fleet"
 )
@@ -74,7 +75,7 @@ func (r recording) record(t *testing.T) snapshot {
 	taps := map[model.HostID]host.Host{}
 	for id, h := range hosts {
 		tapped := &fleet.Recorder{Host: h}
-		err := inspect.Probe(t.Context(), tapped, ob.Goal, id, inspect.MostTime).Err
+		err := inspect.Probe(t.Context(), tapped, ob.Goal, id, limits.SlowProbe).Err
 		s.Hosts[id], taps[id] = responses{Inspect: withoutKeys(tapped.Last), Err: message(err)}, &fleet.Recorder{Host: h}
 	}
 	doctor.Gather(t.Context(), ob, taps, nil)

@@ -24,6 +24,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -90,7 +91,7 @@ func (r recording) observe(t *testing.T, s snapshot, addedSpec string) *observe.
 	g, err := goal.Build(file, arts, nil)
 	testenv.Check(t, err)
 	for id, h := range s.Hosts {
-		ob.Facts[id] = inspect.Probe(t.Context(), responding(id, h.Inspect, h.Err), g, id, inspect.Timeout)
+		ob.Facts[id] = inspect.Probe(t.Context(), responding(id, h.Inspect, h.Err), g, id, limits.Probe)
 	}
 	observe.Verify(g, ob.Facts, nil)
 	ob.Goal, err = goal.Build(file, arts, observe.Traits(file, ob.Facts, ob.API.Nodes))

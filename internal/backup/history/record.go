@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/wait"
 )
 
@@ -61,7 +62,6 @@ type Status struct {
 }
 
 const (
-	callTimeout = 5 * time.Second
 	// receiveWindow is how far etcd may send ahead. By default, gRPC lets that grow to 16 MiB while the recorder catches up.
 	receiveWindow = 1 << 20
 )
@@ -177,7 +177,7 @@ func continues(ctx context.Context, c *clientv3.Client, at position, now mark) (
 	if old := clusterOf(at.Timeline); old != now.cluster {
 		return now.cluster, fmt.Sprintf("etcd's cluster ID changed from %s to %s", old, now.cluster), nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.Query)
 	defer cancel()
 	got, err := c.Get(ctx, cmp.Or(string(at.Key), timerPrefix), clientv3.WithRev(at.Revision))
 	switch {
@@ -216,7 +216,7 @@ type mark struct {
 }
 
 func currentRevision(ctx context.Context, c *clientv3.Client) (mark, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.Query)
 	defer cancel()
 	sent := time.Now().UTC().Truncate(time.Millisecond)
 	got, err := c.Get(ctx, timerPrefix, clientv3.WithCountOnly())

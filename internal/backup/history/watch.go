@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"quorate.dev/quorate/internal/client/etcd"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 const (
@@ -189,7 +190,7 @@ func (w *watch) ttl(ctx context.Context, lease int64) (int64, error) {
 	if ttl, ok := w.ttls[lease]; ok {
 		return ttl, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.Query)
 	defer cancel()
 	got, err := w.client.TimeToLive(ctx, clientv3.LeaseID(lease))
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	prometheus "github.com/prometheus/common/model"
 
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // metrics is what a controller manager or scheduler reports about its leader election, and its requests to the API server.
@@ -32,7 +33,8 @@ var errNotAuthorized = errors.New("not authorized")
 // self-signed certificates, so they are not verified.
 func metricsClient(on host.Dialer, admin *tls.Config) *http.Client {
 	config := &tls.Config{Certificates: admin.Certificates, InsecureSkipVerify: true}
-	return &http.Client{Timeout: 3 * requestTime, Transport: &http.Transport{DialContext: on.Dial, TLSClientConfig: config}}
+	transport := &http.Transport{DialContext: on.Dial, TLSClientConfig: config}
+	return &http.Client{Timeout: limits.Stretch(3 * limits.ServiceRequest), Transport: transport}
 }
 
 func readMetrics(ctx context.Context, client *http.Client, address string) (metrics, error) {

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -58,7 +59,7 @@ func connections(ob *observe.Observation, from model.HostID, to []model.HostID) 
 
 // tryConnections opens new connections. The components' own outlive a change to a firewall, and so hide it until they restart.
 func tryConnections(ctx context.Context, from host.Dialer, addresses map[string]string) (results, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	ctx, cancel := limits.With(ctx, limits.ServiceRequest)
 	defer cancel()
 
 	names := slices.Collect(maps.Keys(addresses))

@@ -6,16 +6,13 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
-	"time"
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
-
-// recordTime is the timeout for reading or writing the record on a host.
-const recordTime = 30 * time.Second
 
 // StoredOn returns the hosts that have a baseline of apply or rotate.
 func StoredOn(ob *observe.Observation) []model.HostID {
@@ -72,7 +69,7 @@ func (c *Checker) Remove(ctx context.Context, ob *observe.Observation, ids []mod
 
 // Load returns the baseline that a host has stored, or nil if it has none that is usable.
 func (c *Checker) Load(ctx context.Context, ob *observe.Observation, id model.HostID) (*Baseline, error) {
-	ctx, cancel := context.WithTimeout(ctx, recordTime)
+	ctx, cancel := limits.With(ctx, limits.Inspect)
 	defer cancel()
 	text, err := c.host(ob, id).ReadFile(ctx, c.Path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -113,7 +110,7 @@ func (c *Checker) LoadAll(ctx context.Context, ob *observe.Observation, ids []mo
 // onEach skips the hosts that are unreachable.
 func (c *Checker) onEach(ctx context.Context, ob *observe.Observation, ids []model.HostID, what string,
 	do func(context.Context, host.Host) error) {
-	limited, cancel := context.WithTimeout(ctx, recordTime)
+	limited, cancel := limits.With(ctx, limits.Inspect)
 	defer cancel()
 	ids = lists.Where(ids, func(id model.HostID) bool { return ob.Have.Hosts[id].Up() })
 

@@ -8,7 +8,6 @@ import (
 	"net"
 	"path"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -16,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -23,7 +23,6 @@ const (
 	dnsName      = "dns"
 	endpointName = "endpoint"
 	kubeletName  = "kubelet"
-	requestTime  = 3 * time.Second
 )
 
 type condition struct{ Type, Status, Reason, Message string }
@@ -91,7 +90,7 @@ func tryDNS(ctx context.Context, from host.Dialer, kubelet *kubeapi.KubeletDNS, 
 	}
 	address := net.JoinHostPort(server, "53")
 
-	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	ctx, cancel := limits.With(ctx, limits.ServiceRequest)
 	defer cancel()
 	resolver := net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		conn, err := from.Dial(ctx, "tcp", address)
@@ -117,7 +116,7 @@ func (c *Checker) tryEndpoint(ctx context.Context, ob *observe.Observation, from
 	}
 	defer api.Close()
 
-	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	ctx, cancel := limits.With(ctx, limits.ServiceRequest)
 	defer cancel()
 	if _, err := api.Raw(ctx, "/api/v1/namespaces/kube-system", nil); err != nil {
 		return results{endpointName: err.Error()}, nil

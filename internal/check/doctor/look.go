@@ -23,6 +23,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 //go:embed look.sh
@@ -200,7 +201,7 @@ func (s *Seen) readPods(ctx context.Context, api *kubeapi.Client, pods kubeapi.P
 	})
 	for _, p := range s.pods {
 		if container, _ := failing(p); container != "" && len(s.podLogs) < mostLogs {
-			soon, cancel := context.WithTimeout(ctx, 2*time.Second)
+			soon, cancel := limits.With(ctx, limits.Brief)
 			text, err := api.Raw(soon, "/api/v1/namespaces/"+p.Namespace+"/pods/"+p.Name+"/log", map[string]string{"container": container,
 				"tailLines": "30"})
 			cancel()

@@ -34,8 +34,10 @@ func (o *objects) findCause(r *Result, explain func(corev1.Pod) string) {
 	}
 	symptoms := lists.Map(r.Problems, func(f finding.Finding) string { return f.Problem })
 	r.Problems, r.Losses = nil, nil
+	why := explain(p)
+	r.pulling = strings.Contains(why, "Pulling image") // the kubelet's event; a pull that stalls ends with another
 	r.add(finding.Error, "look for the cause with `kubectl -n "+p.Namespace+" describe pod "+p.Name+"`",
-		"the pod network needs %s, which is not running: %s", p.Name, explain(p))
+		"the pod network needs %s, which is not running: %s", p.Name, why)
 	r.Problems[0].Symptoms = symptoms
 }
 

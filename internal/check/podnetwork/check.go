@@ -37,6 +37,7 @@ type Result struct {
 
 	permanent   bool // waiting cannot help
 	starting    bool // the node or its test pod is not ready yet
+	pulling     bool // a pod that the network needs is waiting for its image
 	unreachable bool // the host could not be queried
 }
 

@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // healthy returns a cluster with the nodes a, b and c, each with a test pod, and with DNS on a.
@@ -187,7 +188,7 @@ func TestDNS(t *testing.T) {
 func TestWaitsOnlyWhileThatCanHelp(t *testing.T) {
 	failed := finding.List{{Level: finding.Error}}
 	for want, r := range map[time.Duration]Result{0: {Problems: failed, permanent: true}, requestLimit: {Problems: failed},
-		startLimit: {Problems: failed, starting: true}, peerLimit: {starting: true}} {
+		limits.NodeStart: {Problems: failed, starting: true}, peerLimit: {starting: true}} {
 		if r.worthRetrying(want, true) || want > 0 && !r.worthRetrying(want-time.Second, true) {
 			t.Errorf("%+v is not retried for exactly %s", r, want)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 func podPath(p corev1.Pod) string { return "/api/v1/namespaces/" + p.Namespace + "/pods/" + p.Name }
@@ -31,7 +32,7 @@ func (o *objects) oldestContainer(id model.HostID) (pod corev1.Pod, name string)
 // logFailure returns the reason why the kubelet cannot read the log of a node's oldest container, or "". The kubelet sends that error as
 // the body of a successful response, so logFailure requests zero lines, with timestamps, to tell the two apart.
 func (o *objects) logFailure(ctx context.Context, get kubeapi.Getter, id model.HostID) (failure string) {
-	ctx, cancel := context.WithTimeout(ctx, kubeapi.KubeletTime)
+	ctx, cancel := limits.With(ctx, limits.Query)
 	defer cancel()
 	p, container := o.oldestContainer(id)
 	if container == "" {

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 const (
@@ -35,7 +36,7 @@ func IsTestPod(p corev1.Pod) bool { return p.Labels[testLabel] != "" }
 func testPod(n corev1.Node, image string) *corev1.Pod {
 	spec := TestPodSpec(image)
 	spec.NodeName = n.Name
-	spec.ActiveDeadlineSeconds = new(int64(2 * startLimit.Seconds()))
+	spec.ActiveDeadlineSeconds = new(int64(2 * limits.Stretch(limits.NodeStart).Seconds()))
 	return &corev1.Pod{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
 		ObjectMeta: metav1.ObjectMeta{GenerateName: testName + "-", Labels: testLabels,

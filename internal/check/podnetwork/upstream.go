@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -99,7 +100,7 @@ var upstreamAnswers = regexp.MustCompile(
 
 // upstreamHasAnswered reports whether the metrics of a DNS pod show that the cluster had a working upstream server.
 func (o *objects) upstreamHasAnswered(ctx context.Context, get kubeapi.Getter) bool {
-	ctx, cancel := context.WithTimeout(ctx, metricsWait)
+	ctx, cancel := limits.With(ctx, metricsWait)
 	defer cancel()
 	pods := o.dnsPods()
 	answered := make([]bool, len(pods))

@@ -15,6 +15,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/wait"
 )
@@ -22,8 +23,6 @@ import (
 const (
 	// requestLimit outlasts the minute in which Services still route to a node that has just failed.
 	requestLimit = 90 * time.Second
-	// startLimit gives a network plugin time to pull its images on a new node.
-	startLimit = 3 * time.Minute
 	// peerLimit is how long to wait for a pod on an unchanged node.
 	peerLimit   = 20 * time.Second
 	reportEvery = 10 * time.Second
@@ -45,9 +44,14 @@ func (c Cluster) Verify(ctx context.Context, ids []model.HostID, waiting func(wh
 	defer func() { err = errors.Join(err, c.removeTestObjects(ctx)) }()
 	v := verification{Cluster: c, pods: map[model.HostID]corev1.Pod{}, refused: map[model.HostID]string{}}
 	var done []Result
+	giveUpPulls := time.Now().Add(limits.Stretch(limits.WholePull))
 	for begun, told := time.Now(), time.Now(); ; {
 		results, err := v.round(ctx, ids)
-		elapsed := time.Since(begun)
+		isPulling := slices.ContainsFunc(results, func(r Result) bool { return r.pulling })
+		if isPulling && waiting != nil && time.Now().Before(giveUpPulls) {
+			begun = time.Now().Add(-min(time.Since(begun), peerLimit))
+		}
+		elapsed := time.Since(begun) / time.Duration(limits.Factor())
 		again := func(r Result) bool { return r.worthRetrying(elapsed, waiting != nil) }
 		switch {
 		case ctx.Err() != nil:
@@ -79,7 +83,7 @@ func (r Result) worthRetrying(elapsed time.Duration, patient bool) bool {
 	case !patient:
 		return r.starting && elapsed < peerLimit
 	case r.Failed() && r.starting:
-		return elapsed < startLimit
+		return elapsed < limits.NodeStart
 	case r.Failed():
 		return elapsed < requestLimit
 	}

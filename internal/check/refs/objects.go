@@ -7,12 +7,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // API provides read access to a cluster's API.
@@ -23,9 +23,8 @@ type API interface {
 
 // The limits on API queries: the total time, the objects per page, and the number of pages.
 const (
-	objectsTimeout = 30 * time.Second
-	page           = "200"
-	mostPages      = 20
+	page      = "200"
+	mostPages = 20
 )
 
 // namespaces lists the namespaces whose ConfigMaps point components and users to the API.
@@ -34,7 +33,7 @@ var namespaces = []string{"kube-system", "kube-public"}
 // InObjects searches the endpoints of the kubernetes Service, the ConfigMaps in the system namespaces and, if secrets is set, all
 // Secrets.
 func (c Cluster) InObjects(ctx context.Context, api API, secrets bool) (out []Mention, notChecked []string) {
-	ctx, cancel := context.WithTimeout(ctx, objectsTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	note := func(err error) {
 		if err != nil {

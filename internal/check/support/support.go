@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/plain"
 )
 
@@ -72,7 +73,7 @@ func Pack(ctx context.Context, ob *observe.Observation, hosts map[model.HostID]h
 }
 
 func collect(ctx context.Context, ob *observe.Observation, id model.HostID, h host.Host) (host.Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
+	ctx, cancel := limits.With(ctx, limits.SupportBundle)
 	defer cancel()
 	at := ob.Goal.LayoutOn(id)
 	text := at.Script(service.LogsScript + service.Workloads + collectText)

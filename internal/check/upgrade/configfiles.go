@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -16,10 +15,9 @@ import (
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
-
-const configReadTimeout = 30 * time.Second
 
 // configFiles finds configuration files with an apiVersion that the upgrade removes.
 func (l *checker) configFiles(ctx context.Context) {
@@ -44,7 +42,7 @@ func (l *checker) configFile(ctx context.Context, id model.HostID, component mod
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, configReadTimeout)
+	ctx, cancel := limits.With(ctx, limits.Inspect)
 	defer cancel()
 	text, err := h.ReadFile(ctx, file)
 	if err != nil {

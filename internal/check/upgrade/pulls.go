@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"path"
 	"strings"
-	"time"
 
 	"oras.land/oras-go/v2/errdef"
 	"oras.land/oras-go/v2/registry"
@@ -25,10 +24,9 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
-
-const resolveTimeout = 5 * time.Second // for each image and registry
 
 // pulls reports which nodes of a cluster with its own image names can fetch the images of a version. It downloads no layers.
 func pulls(ctx context.Context, ob *observe.Observation, to string, on func(model.HostID) host.Host) (found finding.List) {
@@ -103,7 +101,7 @@ func resolve(ctx context.Context, from host.Host, hostsDir, image string) (faile
 		prefix := strings.TrimPrefix(strings.TrimPrefix(endpoint.Path, "/v2"), "/")
 		at := remote.Repository{Reference: registry.Reference{Registry: endpoint.Host, Repository: path.Join(prefix, ref.Repository)},
 			PlainHTTP: endpoint.Scheme == "http", Client: &auth.Client{Client: &http.Client{Transport: transport}}}
-		ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+		ctx, cancel := limits.With(ctx, limits.Query)
 		err := hasManifest(ctx, &at, ref.Reference)
 		cancel()
 		switch {

@@ -17,10 +17,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/limits"
 )
-
-// callTimeout bounds a call whose context has no deadline of its own.
-const callTimeout = 10 * time.Second
 
 // Client is connected to one member. It never fails over, because callers need to know which member responded.
 type Client struct {
@@ -62,7 +60,7 @@ func Connect(ctx context.Context, h host.Dialer, config *tls.Config, endpoint st
 		MaxUnaryRetries: 20,           // half a second; callers that need longer retry themselves
 		// Through SSH, a failed host causes no error. Keepalives detect it.
 		DialKeepAliveTime:    10 * time.Second,
-		DialKeepAliveTimeout: 5 * time.Second,
+		DialKeepAliveTimeout: limits.Stretch(limits.Query),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%s: connect to etcd at %s: %w", c.host, endpoint, err)
@@ -78,7 +76,7 @@ func (c *Client) Close() error { return c.Etcd.Close() }
 func (c *Client) call(ctx context.Context, doing string, f func(context.Context) error) error {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, callTimeout)
+		ctx, cancel = limits.With(ctx, limits.EtcdRequest)
 		defer cancel()
 	}
 	return c.explain(doing, f(ctx))

@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // Status is a member's own report of its state.
@@ -79,7 +80,7 @@ func (c *Client) Hash(ctx context.Context, revision int64) (h Hash, err error) {
 	if err != nil {
 		return h, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout+TimeFor(s.DBSize))
+	ctx, cancel := limits.With(ctx, limits.EtcdRequest+TimeFor(s.DBSize))
 	defer cancel()
 	err = c.call(ctx, "hash etcd's data", func(ctx context.Context) error {
 		r, err := c.Etcd.HashKV(ctx, c.url, revision)

@@ -3,12 +3,12 @@ package etcd
 import (
 	"context"
 	"errors"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"quorate.dev/quorate/internal/config/release"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // version returns the member's version, or "" if this user may not read it. Unlike Status, it reuses the connection.
@@ -30,7 +30,7 @@ func (c *Client) completeStatus(ctx context.Context, s *Status) {
 		s.Errors = append(s.Errors, rpctypes.ErrNoLeader.Error())
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	ctx, cancel := limits.With(ctx, limits.Brief)
 	defer cancel()
 	var err error
 	if s.Alarms, err = c.Alarms(ctx); err != nil {

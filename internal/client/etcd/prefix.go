@@ -5,9 +5,10 @@ import (
 	"cmp"
 	"context"
 	"strings"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // KeysWithoutPrefix reads all values under a key prefix. It returns the relative names of those whose value does not start with
@@ -44,7 +45,7 @@ func (c *Client) DeleteWhere(ctx context.Context, folder string, match func(key 
 // because after a restore no API server has to be configured yet.
 func (c *Client) StoragePrefix(ctx context.Context) (string, error) {
 	const usual, always = "/registry/", "namespaces/kube-system"
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	ctx, cancel := limits.With(ctx, limits.LongSearch)
 	defer cancel()
 	got, err := c.Etcd.Get(ctx, usual+always, clientv3.WithCountOnly())
 	if err != nil || got.Count > 0 {
@@ -65,7 +66,7 @@ func (c *Client) StoragePrefix(ctx context.Context) (string, error) {
 // each reads all values under a key prefix, in pages.
 func (c *Client) each(ctx context.Context, folder string, visit func(key string, value []byte)) error {
 	for from := folder; ; {
-		one, cancel := context.WithTimeout(ctx, 2*time.Minute)
+		one, cancel := limits.With(ctx, limits.LongSearch)
 		page, err := c.Etcd.Get(one, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(folder)), clientv3.WithLimit(200))
 		cancel()
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/wait"
 )
 
@@ -41,7 +42,7 @@ func Defragmenting(h host.Runner, at layout.Etcd, total int64) Transfer {
 // size returns 0 if there is no such file or the host could not be queried: progress reporting must never cause a failure.
 func (t Transfer) size(ctx context.Context) (largest int64) {
 	// Do not inherit the caller's time limit, which would record this command as the one that a step is waiting for.
-	query, cancel := context.WithTimeout(context.Background(), callTimeout)
+	query, cancel := limits.With(context.Background(), limits.EtcdRequest)
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
 	args := []string{"find", t.Dir + "/", "-maxdepth", "1", "-type", "f", "-name", t.Pattern, "-printf", `%s\n`}

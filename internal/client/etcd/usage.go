@@ -9,6 +9,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 const (
@@ -26,7 +28,7 @@ type Usage struct {
 // Usage estimates what takes the space in the member's database, largest first. It needs no quorum. After an error, such as running out
 // of time, it also returns what it has measured so far.
 func (c *Client) Usage(ctx context.Context, limit time.Duration) ([]Usage, error) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := limits.With(ctx, limit)
 	defer cancel()
 	sums := map[string]Usage{}
 	err := c.measure(ctx, sums, time.Now().Add(limit/2))

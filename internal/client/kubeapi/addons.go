@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"k8s.io/apimachinery/pkg/types"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // NoteAddon records one addon's digest. Each addon has its own field manager, so that concurrent writes do not remove each other's
@@ -18,7 +20,7 @@ func (c *Client) applyAs(ctx context.Context, path, manager string, data map[str
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	r := c.Rest.Patch(types.ApplyPatchType).AbsPath(path).Param("fieldManager", manager).Param("force", "true").Body(body)
 	return c.failed("apply "+path, r.Do(ctx).Error())

@@ -16,6 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 const (
@@ -111,7 +113,7 @@ func (c *Client) Replace(ctx context.Context, o runtime.Object) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	put := c.Rest.Put().AbsPath(path).Param("fieldManager", fieldManager).SetHeader("Content-Type", runtime.ContentTypeJSON).Body(body)
 	return c.failed("write "+path, put.Do(ctx).Error())

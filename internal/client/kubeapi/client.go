@@ -20,10 +20,8 @@ import (
 
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/limits"
 )
-
-// callTimeout limits one call to an API server, including its retries.
-const callTimeout = 30 * time.Second
 
 // Credentials authenticate the client and verify the server. All are PEM.
 type Credentials struct {
@@ -60,10 +58,10 @@ func Connect(h host.Dialer, addr, serverName string, c Credentials) (*Client, er
 	tr := &http.Transport{
 		DialContext:         func(ctx context.Context, _, _ string) (net.Conn, error) { return h.Dial(ctx, "tcp", addr) },
 		TLSClientConfig:     config,
-		TLSHandshakeTimeout: 10 * time.Second,
+		TLSHandshakeTimeout: limits.Stretch(10 * time.Second),
 		ForceAttemptHTTP2:   true,
 		// Pings detect a server that fails without closing the connection.
-		HTTP2: &http.HTTP2Config{SendPingTimeout: 10 * time.Second, PingTimeout: 5 * time.Second},
+		HTTP2: &http.HTTP2Config{SendPingTimeout: 10 * time.Second, PingTimeout: limits.Stretch(limits.Query)},
 	}
 	if c.EvenIfExpired {
 		tr.TLSClientConfig = pki.EvenIfExpired(tr.TLSClientConfig, serverName)
@@ -87,7 +85,7 @@ func restClient(url string, tr http.RoundTripper) (*rest.RESTClient, error) {
 		UserAgent:     "quorate",
 		QPS:           -1, // the server does the rate limiting
 		ContentConfig: rest.ContentConfig{NegotiatedSerializer: serializer.NewCodecFactory(scheme).WithoutConversion()},
-	}, &http.Client{Transport: olderServers{tr}})
+	}, &http.Client{Transport: olderServers{untimedBodies{tr}}})
 }
 
 // Close ends the client's connections; the host stays open.
@@ -112,7 +110,7 @@ func (c *Client) Deployment(ctx context.Context, namespace, name string) (ready,
 }
 
 func (c *Client) get(ctx context.Context, path string, into runtime.Object) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	accept := runtime.ContentTypeJSON
 	if _, large := into.(*corev1.NodeList); large { // cheaper for both sides
@@ -126,7 +124,7 @@ func (c *Client) get(ctx context.Context, path string, into runtime.Object) erro
 
 // Raw returns the response body of a GET.
 func (c *Client) Raw(ctx context.Context, path string, params map[string]string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	r := c.Rest.Get().AbsPath(path)
 	for k, v := range params {
@@ -138,7 +136,7 @@ func (c *Client) Raw(ctx context.Context, path string, params map[string]string)
 
 // DryRunCreate submits an object in JSON to admission without storing it. Like Raw, it returns the response body even on failure.
 func (c *Client) DryRunCreate(ctx context.Context, collection, object string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	body, err := c.Rest.Post().AbsPath(collection).Param("dryRun", metav1.DryRunAll).SetHeader("Content-Type", runtime.ContentTypeJSON).
 		Body([]byte(object)).Do(ctx).Raw()
@@ -146,7 +144,7 @@ func (c *Client) DryRunCreate(ctx context.Context, collection, object string) ([
 }
 
 func (c *Client) patch(ctx context.Context, path string, kind types.PatchType, body []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	r := c.Rest.Patch(kind).AbsPath(path).Param("fieldManager", fieldManager).Body(body)
 	if kind == types.ApplyPatchType {
@@ -157,7 +155,7 @@ func (c *Client) patch(ctx context.Context, path string, kind types.PatchType, b
 
 // remove deletes an object, if it exists.
 func (c *Client) remove(ctx context.Context, path string) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	err := c.Rest.Delete().AbsPath(path).Do(ctx).Error()
 	if apierrors.IsNotFound(err) {

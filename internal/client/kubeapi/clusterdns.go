@@ -6,17 +6,14 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
-
-// KubeletTime is the timeout of a request that an API server passes on to a kubelet.
-const KubeletTime = 5 * time.Second
 
 // DNSService finds the Service of cluster DNS, regardless of what its installer named it.
 func DNSService(services []corev1.Service) (corev1.Service, bool) {
@@ -43,7 +40,7 @@ type KubeletDNS struct {
 
 // ReadKubeletDNS queries a running kubelet through the API server. The result is nil if the kubelet responds without its settings.
 func ReadKubeletDNS(ctx context.Context, get Getter, node string) (*KubeletDNS, error) {
-	ctx, cancel := context.WithTimeout(ctx, KubeletTime)
+	ctx, cancel := limits.With(ctx, limits.Query)
 	defer cancel()
 
 	text, err := get(ctx, NodePath(node)+"/proxy/configz", nil)
@@ -51,7 +48,7 @@ func ReadKubeletDNS(ctx context.Context, get Getter, node string) (*KubeletDNS, 
 	case apierrors.IsMethodNotSupported(err): // enableDebuggingHandlers is off
 		return nil, nil
 	case err != nil && ctx.Err() != nil:
-		return nil, fmt.Errorf("no response within %s", KubeletTime)
+		return nil, fmt.Errorf("no response within %s", limits.Stretch(limits.Query))
 	case err != nil:
 		return nil, err
 	}

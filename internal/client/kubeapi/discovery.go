@@ -12,13 +12,15 @@ import (
 	discovery "k8s.io/api/apidiscovery/v2"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // Groups returns the API groups with their resources. Groups and versions are in the order of priority.
 func (c *Client) Groups(ctx context.Context) (all []discovery.APIGroupDiscovery, err error) {
 	for _, root := range []string{"/api", "/apis"} {
 		var list discovery.APIGroupDiscoveryList
-		text, err := c.Rest.Get().AbsPath(root).Timeout(callTimeout).
+		text, err := c.Rest.Get().AbsPath(root).Timeout(limits.Stretch(limits.APIRequest)).
 			SetHeader("Accept", "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json").Do(ctx).Raw()
 		if err = cmp.Or(err, json.Unmarshal(text, &list)); err != nil {
 			return nil, c.failed("list the API's resources", err)

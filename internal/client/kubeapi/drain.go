@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
 
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -43,7 +44,7 @@ func (p Pod) String() string { return p.Namespace + "/" + p.Name }
 // PodsOn returns the pods on a node that a drain must evict: all except DaemonSet pods, static pods, finished pods, and
 // replacements that came back despite the cordon.
 func (c *Client) PodsOn(ctx context.Context, node NodeStatus) ([]Pod, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	var list corev1.PodList
 	if err := c.Rest.Get().AbsPath("/api/v1/pods").Param("fieldSelector", "spec.nodeName="+node.Name).Do(ctx).Into(&list); err != nil {
@@ -161,7 +162,7 @@ func (c *Client) evict(ctx context.Context, p Pod, options *metav1.DeleteOptions
 	if err != nil {
 		return Refusal{}, fmt.Errorf("write the eviction of %s: %w", p, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	// Disable client-go's retries: 429 is a meaningful response here.
 	request := c.Rest.Post().AbsPath("/api/v1/namespaces/" + p.Namespace + "/pods/" + p.Name + "/eviction").MaxRetries(0).Body(body)

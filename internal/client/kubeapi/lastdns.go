@@ -8,6 +8,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // dnsStart is how long a new DNS pod may take to become ready before a drain stops waiting for it.
@@ -24,7 +26,7 @@ func (c *Client) EvictSparingDNS(ctx context.Context, p Pod) (held string, err e
 	}
 	dnsEvictions.Lock()
 	defer dnsEvictions.Unlock()
-	soon, cancel := context.WithTimeout(ctx, callTimeout)
+	soon, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	replicas, err := c.labelled(soon, p.Namespace, "k8s-app=kube-dns")
 	if err != nil {

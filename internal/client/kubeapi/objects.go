@@ -9,6 +9,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/client-go/rest"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // Host returns the name of the host through which the client is connected.
@@ -40,7 +42,7 @@ func (c *Client) MergePatch(ctx context.Context, path string, patch map[string]a
 }
 
 func (c *Client) object(ctx context.Context, what string, r *rest.Request) (*unstructured.Unstructured, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	result := r.SetHeader("Accept", runtime.ContentTypeJSON).Do(ctx)
 	if err := result.Error(); err != nil {
@@ -53,7 +55,7 @@ func (c *Client) object(ctx context.Context, what string, r *rest.Request) (*uns
 
 // DeleteLabelled deletes the objects with a label from some collections, in order.
 func (c *Client) DeleteLabelled(ctx context.Context, label string, collections ...string) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	for _, collection := range collections {
 		if err := c.Rest.Delete().AbsPath(collection).Param("labelSelector", label).Do(ctx).Error(); err != nil {

@@ -17,12 +17,13 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // DeletePodsOn deletes the pods of a node that is gone without waiting for its kubelet, as the pod garbage collector would later. A pod
 // that cannot be deleted does not hold up the others.
 func (c *Client) DeletePodsOn(ctx context.Context, node string) error {
-	ctx, cancel := context.WithTimeout(ctx, 4*callTimeout)
+	ctx, cancel := limits.With(ctx, 4*limits.APIRequest)
 	defer cancel()
 	var list corev1.PodList
 	if err := c.Rest.Get().AbsPath("/api/v1/pods").Param("fieldSelector", "spec.nodeName="+node).Do(ctx).Into(&list); err != nil {
@@ -95,7 +96,7 @@ func IsKubeProxy(p corev1.Pod) bool {
 }
 
 func (c *Client) restartPods(ctx context.Context, pods, label, node string, selected func(corev1.Pod) bool) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	var list corev1.PodList
 	err := c.Rest.Get().AbsPath(pods).Param("labelSelector", label).Param("fieldSelector", "spec.nodeName="+node).Do(ctx).Into(&list)
@@ -134,7 +135,7 @@ type Reader struct {
 
 // Readers returns the pods with a label, and whether each has read the current value of a ConfigMap key.
 func (c *Client) Readers(ctx context.Context, namespace, label, configMap, key string) ([]Reader, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	var m corev1.ConfigMap
 	if err := c.get(ctx, "/api/v1/namespaces/"+namespace+"/configmaps/"+configMap, &m); err != nil {
@@ -146,7 +147,7 @@ func (c *Client) Readers(ctx context.Context, namespace, label, configMap, key s
 
 // ReadyOn lists the node of each ready pod with a label.
 func (c *Client) ReadyOn(ctx context.Context, namespace, label string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	pods, err := c.labelled(ctx, namespace, label)
 	var nodes []string
@@ -211,7 +212,7 @@ func (c *Client) EachPod(ctx context.Context, visit func(*corev1.Pod)) error {
 		}
 
 		var page corev1.PodList
-		limited, cancel := context.WithTimeout(ctx, callTimeout)
+		limited, cancel := limits.With(ctx, limits.APIRequest)
 		err := request.Do(limited).Into(&page)
 		cancel()
 		if err != nil {

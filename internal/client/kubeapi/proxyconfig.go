@@ -10,6 +10,7 @@ import (
 	"k8s.io/client-go/util/retry"
 
 	"quorate.dev/quorate/internal/config/revision"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // ProxyLabel selects kubeadm's kube-proxy pods.
@@ -62,7 +63,7 @@ func (c *Client) ProxyConfig(ctx context.Context) (p ProxyConfig, err error) {
 // EditProxyConfig changes that configuration, and returns the result. It has its own field manager, because Readers would take a newer
 // timestamp of the common one for a change to the kubeconfig.
 func (c *Client) EditProxyConfig(ctx context.Context, edit func(*ProxyConfig)) (p ProxyConfig, err error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	err = retry.RetryOnConflict(retry.DefaultRetry, func() (err error) {
 		if p, err = c.ProxyConfig(ctx); err != nil {
@@ -89,7 +90,7 @@ func (c *Client) EditProxyConfig(ctx context.Context, edit func(*ProxyConfig)) (
 
 // ProxyPods returns the kube-proxy pods on a node, or all of them if node is "".
 func (c *Client) ProxyPods(ctx context.Context, node string) ([]corev1.Pod, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	r := c.Rest.Get().AbsPath("/api/v1/namespaces/kube-system/pods").Param("labelSelector", ProxyLabel)
 	if node != "" {

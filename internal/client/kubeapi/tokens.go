@@ -14,6 +14,8 @@ import (
 	"k8s.io/client-go/rest"
 	bootstrap "k8s.io/cluster-bootstrap/token/api"
 	tokens "k8s.io/cluster-bootstrap/token/util"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // Token is a bootstrap token without its secret part.
@@ -33,7 +35,7 @@ const tokenTime = time.RFC3339
 
 // Tokens lists the cluster's bootstrap tokens by id.
 func (c *Client) Tokens(ctx context.Context) ([]Token, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	var list corev1.SecretList
 	err := c.Rest.Get().AbsPath(secretsPath).Param("fieldSelector", "type="+string(bootstrap.SecretTypeBootstrapToken)).Do(ctx).Into(&list)
@@ -117,7 +119,7 @@ func (c *Client) create(ctx context.Context, path string, object, into any) erro
 }
 
 func (c *Client) send(ctx context.Context, what string, r *rest.Request, object, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	body, err := json.Marshal(object)
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/wait"
 )
 
@@ -42,7 +43,7 @@ func (c *Client) SignClient(ctx context.Context, requestPEM []byte, life time.Du
 	}
 	at := requestsPath + "/" + made.Name
 	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+		ctx, cancel := limits.With(context.WithoutCancel(ctx), limits.APIRequest)
 		defer cancel()
 		err = errors.Join(err, c.remove(ctx, at))
 	}()
@@ -57,7 +58,7 @@ func (c *Client) SignClient(ctx context.Context, requestPEM []byte, life time.Du
 
 // signed waits for the certificate of a request that was approved.
 func (c *Client) signed(ctx context.Context, at string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, signTime)
+	ctx, cancel := limits.With(ctx, signTime)
 	defer cancel()
 	for {
 		var now certificates.CertificateSigningRequest
@@ -122,7 +123,7 @@ func (c *Client) role(ctx context.Context, name, namespace string) (rbacv1.RoleR
 
 // exists returns an error unless an object exists.
 func (c *Client) exists(ctx context.Context, path string) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 	return c.failed("read "+path, c.Rest.Get().AbsPath(path).Do(ctx).Error())
 }

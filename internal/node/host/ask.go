@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // Script is shell code whose output is divided into frames. It calls `frame NAME` before each part, and `frame_end` after the last.
@@ -21,7 +23,10 @@ type Script struct {
 	Secret bool
 	Data   []string
 	Bytes  int64
+	Extra  time.Duration
 	Stream bool
+
+	OutputIsProgress bool
 }
 
 // Query runs a script as root and parses its frames. Output of the login shell is skipped, and available from Noise. It returns the
@@ -35,7 +40,7 @@ func Query(ctx context.Context, h Runner, s Script) (Reply, error) {
 		in = io.MultiReader(in, s.Stdin)
 	}
 	res, err := h.Run(ctx, Cmd{Args: evaluated(text, s.Args), Stdin: in, Unit: s.Unit, Secret: s.Secret, What: s.What,
-		Data: s.Data, Bytes: s.Bytes, Stream: s.Stream})
+		Data: s.Data, Bytes: s.Bytes, Extra: s.Extra, Stream: s.Stream, OutputIsProgress: s.OutputIsProgress})
 	if exit, is := errors.AsType[*ExitError](err); is {
 		exit.What = s.What
 	}
@@ -52,12 +57,10 @@ func Query(ctx context.Context, h Runner, s Script) (Reply, error) {
 	return a, nil
 }
 
-// inspectTimeout is the time limit for inspecting a host.
-const inspectTimeout = 30 * time.Second
-
-// Inspect is Query with a short time limit, for interactive use.
+// Inspect is Query for interactive use: it gives up on a script that prints nothing for a short time.
 func Inspect(ctx context.Context, h Runner, s Script) (Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
+	s.OutputIsProgress = true
+	ctx, cancel := limits.Idle(ctx, limits.Inspect)
 	defer cancel()
 	return Query(ctx, h, s)
 }

@@ -2,51 +2,82 @@ package host
 
 import (
 	"bytes"
+	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
-// maxKeys limits how many keys are offered, because sshd disconnects after six attempts by default.
-const maxKeys = 5
+// keysBeforePassword leaves one of sshd's six attempts for a password.
+const keysBeforePassword = 5
 
-// credentials returns the authentication methods, in the order in which to try them. After the login, use the closer to disconnect from
-// the agents.
-func credentials(c Config) ([]ssh.AuthMethod, io.Closer, error) {
-	agentKeys, closer := queryAgents(c.own.agent, os.Getenv("SSH_AUTH_SOCK"))
-	signers, err := keys(c, agentKeys)
-	if err != nil {
-		closer.Close()
-		return nil, nil, Errorf(c.Name, "%w", err)
-	}
-	var methods []ssh.AuthMethod
-	if len(signers) > 0 {
-		methods = append(methods, ssh.PublicKeys(signers[:min(len(signers), maxKeys)]...))
-	}
-	if c.PasswordFile != "" {
-		pw, err := readSecret(c.PasswordFile)
-		if err != nil {
-			closer.Close()
-			return nil, nil, Errorf(c.Name, "read %s: %w", c.passwordKey(), err)
-		}
-		methods = append(methods, ssh.Password(pw), ssh.KeyboardInteractive(answerAll(pw)))
-	}
-	if len(methods) == 0 {
-		closer.Close()
-		return nil, nil, Errorf(c.Name, "no key to log in with: set ssh.keyFile, or start an agent and run ssh-add; or set %s", c.passwordKey())
-	}
-	return methods, closer, nil
+// agentPatience is how long an agent may wait for a person to unlock it, or to confirm the use of a key. It equals sshd's LoginGraceTime.
+const agentPatience = 2 * time.Minute
+
+// offer is what one connection logs in with.
+type offer struct {
+	keys     []ssh.Signer
+	password string
 }
 
+func (o offer) isEmpty() bool { return len(o.keys) == 0 && o.password == "" }
+
+// methods returns the authentication methods, in the order in which to try them. The caller must pass the login's result to verdict.
+func (o offer) methods(ctx context.Context, c Config) (methods []ssh.AuthMethod, verdict func(error)) {
+	if len(o.keys) > 0 {
+		methods = append(methods, ssh.PublicKeys(o.keys...))
+	}
+	if o.password == "" {
+		return methods, func(error) {}
+	}
+
+	var report func(accepted, rejected bool)
+	password := sync.OnceValues(func() (_ string, err error) {
+		report, err = c.Passwords.record(c.passwordKey(), c.User, o.password).await(ctx, c.Name)
+		return o.password, err
+	})
+	methods = append(methods, ssh.PasswordCallback(password), ssh.KeyboardInteractive(answerAll(password)))
+	return methods, func(err error) {
+		if report != nil {
+			report(err == nil, errors.As(err, new(refusal)))
+		}
+	}
+}
+
+// credentials returns what ssh would offer, and the keys that IdentitiesOnly excludes. After the login, use the closer to disconnect
+// from the agents.
+func credentials(c Config) (usual offer, excluded []ssh.Signer, _ io.Closer, err error) {
+	agentKeys, closer := queryAgents(c.own.agent, os.Getenv("SSH_AUTH_SOCK"))
+	usual.keys, excluded, err = keys(c, agentKeys)
+	if err == nil && c.PasswordFile != "" {
+		usual.keys = usual.keys[:min(len(usual.keys), keysBeforePassword)]
+		if usual.password, err = readSecret(c.PasswordFile); err != nil {
+			err = fmt.Errorf("read %s: %w", c.passwordKey(), err)
+		}
+	}
+	if err != nil {
+		closer.Close()
+		return offer{}, nil, nil, Errorf(c.Name, "%w", err)
+	}
+	return usual, excluded, closer, nil
+}
+
+var defaultKeyFiles = []string{"~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"}
+
 // keys returns the keys to offer. Configured keys come first, so that an agent with many keys does not use up the attempts.
-func keys(c Config, fromAgent []ssh.Signer) ([]ssh.Signer, error) {
+func keys(c Config, fromAgent []ssh.Signer) (usual, excluded []ssh.Signer, err error) {
 	var signers []ssh.Signer
 	certs := c.own.certs
 	add := func(name string) error {
@@ -56,9 +87,15 @@ func keys(c Config, fromAgent []ssh.Signer) ([]ssh.Signer, error) {
 		}
 		return err
 	}
+	addDefaults := func() {
+		for _, name := range defaultKeyFiles {
+			_ = add(name)
+		}
+	}
+
 	if c.KeyFile != "" {
 		if err := add(c.KeyFile); err != nil && c.PasswordFile == "" {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	for _, name := range c.own.keys { // missing files are for other machines
@@ -66,13 +103,20 @@ func keys(c Config, fromAgent []ssh.Signer) ([]ssh.Signer, error) {
 			_ = add(name)
 		}
 	}
+	if c.own.identitiesOnly && c.KeyFile == "" && len(c.own.keys) == 0 {
+		addDefaults()
+	}
+	identities := len(certified(c, signers, certs))
+
 	signers = append(signers, fromAgent...)
 	if c.KeyFile == "" {
-		for _, name := range []string{"~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"} {
-			_ = add(name)
-		}
+		addDefaults()
 	}
-	return certified(c, signers, certs), nil
+	all := certified(c, signers, certs)
+	if c.own.identitiesOnly {
+		return all[:identities], all[identities:], nil
+	}
+	return all, nil, nil
 }
 
 // certified removes duplicate keys, and puts each key's certificate before the key.
@@ -126,11 +170,42 @@ func queryAgents(sockets ...string) (signers []ssh.Signer, all closers) {
 			continue
 		}
 		all = append(all, c)
-		if s, err := agent.NewClient(c).Signers(); err == nil {
-			signers = append(signers, s...)
+		resume := awaitAgent(c)
+		held, _ := agent.NewClient(c).Signers()
+		resume()
+		for _, s := range held {
+			if s, is := s.(ssh.AlgorithmSigner); is {
+				signers = append(signers, agentKey{s, c})
+			}
 		}
 	}
 	return signers, all
+}
+
+// awaitAgent stops the time limits while an agent may be waiting for a person.
+func awaitAgent(c net.Conn) (resume func()) {
+	giveUp := time.AfterFunc(agentPatience, func() { _ = c.Close() }) // the request fails
+	unpause := limits.Pause()
+	return func() {
+		giveUp.Stop()
+		unpause()
+	}
+}
+
+// agentKey is a key whose use a person may have to confirm.
+type agentKey struct {
+	ssh.AlgorithmSigner
+	agent net.Conn
+}
+
+func (k agentKey) Sign(rand io.Reader, data []byte) (*ssh.Signature, error) {
+	defer awaitAgent(k.agent)()
+	return k.AlgorithmSigner.Sign(rand, data)
+}
+
+func (k agentKey) SignWithAlgorithm(rand io.Reader, data []byte, algorithm string) (*ssh.Signature, error) {
+	defer awaitAgent(k.agent)()
+	return k.AlgorithmSigner.SignWithAlgorithm(rand, data, algorithm)
 }
 
 type closers []io.Closer
@@ -144,12 +219,16 @@ func (all closers) Close() error {
 }
 
 // answerAll answers every keyboard-interactive prompt that has no echo with the password.
-func answerAll(pw string) ssh.KeyboardInteractiveChallenge {
+func answerAll(password func() (string, error)) ssh.KeyboardInteractiveChallenge {
 	return func(_, _ string, questions []string, echos []bool) ([]string, error) {
 		answers := make([]string, len(questions))
 		for i := range questions {
-			if !echos[i] {
-				answers[i] = pw
+			if echos[i] {
+				continue
+			}
+			var err error
+			if answers[i], err = password(); err != nil {
+				return nil, err
 			}
 		}
 		return answers, nil

@@ -35,6 +35,7 @@ type buffer struct {
 	maxBytes int           // the limit in bytes; 0 means maxStdout
 	drop     int           // how many more bytes are discarded before it counts as full
 	full     chan struct{} // closed when it becomes full; if nil, it never does
+	written  func()        // if not nil, it is called for each write
 
 	mu      sync.Mutex
 	b       bytes.Buffer
@@ -44,6 +45,9 @@ type buffer struct {
 
 // Write discards output beyond the limit. Once the buffer is full it fails, so that the reader stops.
 func (b *buffer) Write(p []byte) (int, error) {
+	if b.written != nil {
+		b.written()
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	maxBytes := cmp.Or(b.maxBytes, maxStdout)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/localfile"
 )
 
@@ -20,7 +21,7 @@ type Config struct {
 	Name             string // its name in the cluster file; default Address
 	Address          string // host name or IP, without port
 	Port             int    // default 22
-	User             string // default root, even if the SSH configuration has another; others use sudo
+	User             string // default root, or if that is refused, the user that ssh would choose; others use sudo
 	KeyFile          string // default: the agent, then ~/.ssh/id_*; may be the public key of a key in the agent
 	PasswordFile     string
 	KnownHostsFile   string // default ~/.ssh/known_hosts
@@ -36,6 +37,16 @@ type Config struct {
 	// recorded for an Address that has none.
 	PreviousAddress string
 
+	// AskPassword prompts for a password on the terminal. If it is nil, there is no terminal, and ssh does not prompt either.
+	AskPassword func(prompt string) (string, error)
+
+	// Models are hosts whose OpenSSH settings apply to this one if it has none of its own. The first that has any is used.
+	Models []Endpoint
+	// CacheDir, if set, is where quorate notes which login has worked, so that later runs do not repeat those that were refused.
+	CacheDir string
+
+	// Passwords, if not nil, keeps a password that one host has rejected from being tried on the others.
+	Passwords *Passwords
 	// Pace, if not nil, shortens DialTimeout and ConnectTimeout while other hosts respond quickly.
 	Pace *Pace
 	// Bastions, if not nil, shares logins to jump hosts with other hosts.
@@ -44,14 +55,20 @@ type Config struct {
 	Lookups *Lookups
 
 	DialTimeout    time.Duration // default 5s, for the TCP connection only; see Pace
-	ConnectTimeout time.Duration // default 15s, handshake included
+	ConnectTimeout time.Duration // default 15s without data during the login
 	KeepAlive      time.Duration // default 3s; the connection is closed after three intervals without data
 
-	via  bool   // this is a jump host
-	of   string // the host in the cluster file that this connection is for
-	own  sshSettings
-	test testConfig
+	sudoPassword string // from SudoPasswordFile or a prompt, once sudo has been tried
+
+	noPrompt bool   // ssh has prompted for this host in vain
+	via      bool   // this is a jump host
+	of       string // the host in the cluster file that this connection is for
+	own      sshSettings
+	test     testConfig
 }
+
+// Endpoint is a host as the cluster file or the command line names it.
+type Endpoint struct{ Name, Address string }
 
 // testConfig holds settings that only tests override.
 type testConfig struct {
@@ -79,10 +96,11 @@ func (c Config) withDefaults() Config {
 	c.Port = cmp.Or(c.Port, 22)
 	c.User = cmp.Or(c.User, "root")
 	c.of = cmp.Or(c.of, c.Name)
-	c.DialTimeout = cmp.Or(c.DialTimeout, dialTimeout)
-	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, 15*time.Second)
-	c.KeepAlive = cmp.Or(c.KeepAlive, 3*time.Second)
-	c.test.limit = cmp.Or(c.test.limit, commandLimit)
+	c.DialTimeout = cmp.Or(c.DialTimeout, limits.Dial)
+	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, limits.Login)
+	c.KeepAlive = cmp.Or(c.KeepAlive, limits.KeepAlive)
+	c.Passwords = cmp.Or(c.Passwords, &Passwords{})
+	c.test.limit = cmp.Or(c.test.limit, limits.Command)
 	c.test.path = cmp.Or(c.test.path, hostPath)
 	c.test.sessions = cmp.Or(c.test.sessions, maxSessions)
 	return c
@@ -101,7 +119,7 @@ const jumpSuffix = " (jump host)"
 func (c Config) jump(ctx context.Context) (Config, error) {
 	j := Config{
 		Name: c.Name + jumpSuffix, KeyFile: c.KeyFile, PasswordFile: c.JumpPasswordFile, via: true,
-		KnownHostsFile: c.KnownHostsFile, Confirm: c.Confirm,
+		KnownHostsFile: c.KnownHostsFile, Confirm: c.Confirm, CacheDir: c.CacheDir, Passwords: c.Passwords,
 		DialTimeout: c.DialTimeout, ConnectTimeout: c.ConnectTimeout, KeepAlive: c.KeepAlive, of: c.of,
 	}
 	rest := c.Jump

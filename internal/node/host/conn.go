@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // conn is one SSH connection, with a limit on concurrent sessions. It does not reconnect; sshHost replaces it when it breaks.
@@ -25,21 +27,21 @@ type conn struct {
 	noForward atomic.Bool
 }
 
-// connect dials and logs in, through the jump host when there is one.
-func connect(ctx context.Context, c Config) (*conn, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	timer := time.AfterFunc(c.ConnectTimeout, cancel)
-	defer timer.Stop()
+// connect dials and logs in with some credentials, through the jump host when there is one.
+func connect(ctx context.Context, c Config, with offer) (*conn, error) {
+	begun, counted := time.Now(), limits.Now()
+	n, err := handshake(ctx, c, with)
 
-	methods, agent, err := credentials(c)
-	if err != nil {
-		return nil, err
+	// sshd waits only for its LoginGraceTime, however long a person takes to check a fingerprint.
+	wasPaused := time.Since(begun)-limits.Since(counted) > time.Second
+	if wasPaused && errors.Is(err, ErrUnreachable) && !errors.Is(err, errNoResponse) && ctx.Err() == nil {
+		return handshake(ctx, c, with)
 	}
-	defer agent.Close()
-	var prompting, prompted atomic.Bool // whether the user is being, or was, prompted about the host key
-	keys, err := newHostKeys(c, func() { timer.Stop(); prompting.Store(true); prompted.Store(true) },
-		func() { timer.Reset(c.ConnectTimeout); prompting.Store(false) })
+	return n, err
+}
+
+func handshake(ctx context.Context, c Config, with offer) (*conn, error) {
+	keys, err := newHostKeys(c)
 	if err != nil {
 		return nil, err
 	}
@@ -47,45 +49,72 @@ func connect(ctx context.Context, c Config) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	raw, err := dialWire(ctx, c)
+
+	login, cancel := limits.Idle(ctx, c.ConnectTimeout)
+	defer cancel()
+	raw, err := dialWire(login, c)
 	if err != nil {
 		return nil, err
 	}
-	w := &wire{Conn: raw, ack: quickAck(raw)}
-	w.lastRead.Store(time.Now().UnixNano())
-	begun := time.Now()
-	ctx, stopWatching := c.Pace.withIdleTimeout(ctx, func() time.Time {
-		if prompting.Load() {
-			w.lastRead.Store(time.Now().UnixNano())
-		}
-		return time.Unix(0, w.lastRead.Load())
-	})
+	w := newWire(raw)
+	begun := limits.Now()
+	watched := &loginWire{wire: w, ctx: login}
+	watched.received()
+	ctx, stopWatching := c.Pace.withIdleTimeout(login, func() time.Time { return *watched.last.Load() })
 	defer stopWatching()
+
+	methods, verdict := with.methods(ctx, c)
 	stop := context.AfterFunc(ctx, func() { w.Close() })
-	sc, chans, reqs, err := ssh.NewClientConn(w, c.shown(), &ssh.ClientConfig{
+	sc, chans, reqs, err := ssh.NewClientConn(watched, c.shown(), &ssh.ClientConfig{
 		User: c.User, Auth: methods, HostKeyCallback: keys.check, HostKeyAlgorithms: algos,
 	})
+	watched.over.Store(true)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
 	if err != nil {
 		w.Close()
-		return nil, explain(ctx, c, err)
+		err = explain(ctx, c, err)
+		verdict(err)
+		return nil, err
 	}
-	if !prompted.Load() {
-		c.Pace.loggedIn(time.Since(begun))
-	}
-	n := &conn{
-		cfg: c, client: ssh.NewClient(sc, chans, reqs), wire: w,
-		slots: make(chan struct{}, c.test.sessions),
-	}
+
+	verdict(nil)
+	c.Pace.loggedIn(limits.Since(begun))
+	n := newConn(c, w, ssh.NewClient(sc, chans, reqs))
+	go n.keepAlive(func() { _, _, _ = n.client.SendRequest("keepalive@openssh.com", true, nil) })
+	return n, nil
+}
+
+func newConn(c Config, w *wire, client *ssh.Client) *conn {
+	n := &conn{cfg: c, client: client, wire: w, slots: make(chan struct{}, c.test.sessions)}
 	n.life, n.end = context.WithCancel(context.Background())
 	go func() {
-		n.client.Wait()
+		_ = n.client.Wait() // those who use the connection get the error
 		n.close()
 	}()
-	go n.keepAlive(c.KeepAlive)
-	return n, nil
+	return n
+}
+
+// loginWire counts what a server sends as progress of the login, until that is over.
+type loginWire struct {
+	*wire
+	ctx  context.Context
+	last atomic.Pointer[time.Time] // by limits.Now
+	over atomic.Bool
+}
+
+func (w *loginWire) Read(p []byte) (int, error) {
+	n, err := w.wire.Read(p)
+	if n > 0 && !w.over.Load() {
+		w.received()
+	}
+	return n, err
+}
+
+func (w *loginWire) received() {
+	w.last.Store(new(limits.Now()))
+	limits.Progressed(w.ctx)
 }
 
 // dialWire opens the transport, directly or through a jump host or proxy command. A host's kernel accepts TCP connections however busy
@@ -116,7 +145,7 @@ func (c Config) unreachable(format string, args ...any) error {
 	return &Error{c.Name, fmt.Errorf(format, args...), unreachable{c.of}}
 }
 
-var errNoResponse = errors.New("no response in time")
+var errNoResponse = errors.New("no response in time (--timeout-factor allows more)")
 
 func firstErr(err error, ctx context.Context) error {
 	if ctx.Err() != nil || errors.Is(err, os.ErrDeadlineExceeded) {
@@ -131,16 +160,23 @@ func explain(ctx context.Context, c Config, err error) error {
 	switch {
 	case errors.Is(err, errHostKey):
 		return Errorf(c.Name, "%w", err)
-	case strings.Contains(err.Error(), "unable to authenticate"):
+	case errors.Is(err, errPasswordWithheld), strings.Contains(err.Error(), "no common algorithm"):
+		return Errorf(c.Name, "log in to %s as %s: %w", c.addr(), c.User, refusal{err})
+	case strings.Contains(err.Error(), "unable to authenticate"), ranOutOfTries(err):
 		return Errorf(c.Name, "%s refused user %s: %w: try ssh -p %d %s@%s, then set ssh.user and ssh.keyFile to values that work",
 			c.addr(), c.User, refusal{err}, c.Port, c.User, c.Address)
 	case ctx.Err() != nil:
-		err = errNoResponse
+		return c.unreachable("ssh handshake with %s: %w: try ssh %s", c.addr(), errNoResponse, c.Address)
 	}
 	if c.own.proxied() {
 		return c.unreachable("ssh handshake with %s: %w: try ssh %s", c.addr(), err, c.Address)
 	}
 	return c.unreachable("ssh handshake with %s: %w: is it an SSH server?", c.addr(), err)
+}
+
+// ranOutOfTries reports whether sshd has disconnected because of its MaxAuthTries.
+func ranOutOfTries(err error) bool {
+	return err != nil && strings.Contains(strings.ToLower(err.Error()), "too many authentication failures")
 }
 
 func (c *conn) alive() bool { return c.life.Err() == nil }
@@ -160,6 +196,12 @@ type wire struct {
 	lastRead atomic.Int64
 }
 
+func newWire(raw net.Conn) *wire {
+	w := &wire{Conn: raw, ack: quickAck(raw)}
+	w.lastRead.Store(time.Now().UnixNano())
+	return w
+}
+
 func (w *wire) Read(p []byte) (int, error) {
 	n, err := w.Conn.Read(p)
 	w.ack()
@@ -170,7 +212,8 @@ func (w *wire) Read(p []byte) (int, error) {
 }
 
 // keepAlive sends a request in every interval, and closes the connection after three intervals without any data from the peer.
-func (c *conn) keepAlive(every time.Duration) {
+func (c *conn) keepAlive(request func()) {
+	every := limits.Stretch(c.cfg.KeepAlive)
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	var pending atomic.Bool
@@ -186,7 +229,7 @@ func (c *conn) keepAlive(every time.Duration) {
 		}
 		if pending.CompareAndSwap(false, true) {
 			go func() {
-				c.client.SendRequest("keepalive@openssh.com", true, nil)
+				request()
 				pending.Store(false)
 			}()
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/plain"
 )
 
@@ -136,7 +137,7 @@ func clip(s string, n int) string {
 // cutShort returns the error for a call whose context ended. The command may run a little longer, so it claims nothing about the outcome.
 func cutShort(ctx context.Context, host, what string, began time.Time) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return Errorf(host, "%s: timed out after %s: %w", what, time.Since(began).Round(100*time.Millisecond), ctx.Err())
+		return Errorf(host, "%s: timed out after %s: %w", what, limits.Since(began).Round(100*time.Millisecond), limits.WithHint(ctx.Err()))
 	}
 	return Errorf(host, "%s: %w", what, ctx.Err())
 }

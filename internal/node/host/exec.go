@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // call describes one process to run on the host.
@@ -23,11 +25,14 @@ type call struct {
 	stdin  io.Reader
 	stdout *buffer // if nil, a new one is used
 	stream bool    // as in Cmd
+	bulk   bool    // its input is large, and must leave room for other traffic
+
+	outputIsProgress bool // as in Cmd
 }
 
 // exec runs a process as root and waits for it to exit. If it exceeds its deadline, timeout(1) kills it on the host too.
 func (h *sshHost) exec(ctx context.Context, c call) (Result, error) {
-	began := time.Now()
+	began := limits.Now()
 	if err := ctx.Err(); err != nil {
 		return Result{}, cutShort(ctx, h.cfg.Name, c.what, began)
 	}
@@ -44,9 +49,19 @@ func (h *sshHost) exec(ctx context.Context, c call) (Result, error) {
 		stdout = &buffer{}
 	}
 	stdout.full, stderr.full = make(chan struct{}), make(chan struct{})
+	if c.outputIsProgress {
+		stdout.written = func() { limits.Progressed(ctx) }
+		stderr.written = stdout.written
+	}
 	p, err := h.start(ctx, c.what, argv, stdout, stderr)
 	if err != nil {
 		return Result{}, err
+	}
+	if c.outputIsProgress {
+		limits.Progressed(ctx) // the login has had its own limit
+	}
+	if c.bulk {
+		c.stdin = throttled(c.stdin, p.roundTrip)
 	}
 	go p.feed(c.stdin)
 	waiting, stop := until(ctx, stdout.full, stderr.full, p.noisy)
@@ -122,6 +137,7 @@ func (h *sshHost) script(ctx context.Context, what, text string, stdin io.Reader
 		stdin:  io.MultiReader(strings.NewReader(text), stdin),
 		stdout: &live.out,
 		stream: live.stream,
+		bulk:   live.stream,
 	})
 	if err != nil {
 		return Reply{}, err
@@ -143,7 +159,7 @@ func evaluated(text string, args []string) []string {
 type liveOutput struct {
 	frames Frames
 	out    buffer
-	stream bool // as in Cmd
+	stream bool // the script reads a large input, as with Cmd.Stream
 }
 
 func newLiveOutput() *liveOutput { return &liveOutput{frames: NewFrames()} }
@@ -178,7 +194,7 @@ func (h *sshHost) start(ctx context.Context, what string, argv []string, stdout,
 	if err != nil {
 		return nil, err
 	}
-	command, first, err := c.asRoot(argv)
+	command, first, err := c.asRoot(argv, c.cfg.sudoPassword)
 	if err != nil {
 		sess.Close()
 		c.release()
@@ -193,7 +209,7 @@ func (h *sshHost) start(ctx context.Context, what string, argv []string, stdout,
 	if err != nil {
 		go p.kill()
 		if ctx.Err() != nil {
-			return nil, Errorf(h.cfg.Name, "start %s: %w", what, ctx.Err())
+			return nil, Errorf(h.cfg.Name, "start %s: %w", what, limits.WithHint(ctx.Err()))
 		}
 		return nil, lost(h.cfg.Name, what, err)
 	}
@@ -211,6 +227,11 @@ func (p *process) feed(in io.Reader) {
 	if bad, is := errors.AsType[readError](err); is {
 		p.inputErr.Store(&bad)
 	}
+}
+
+// roundTrip returns once sshd has received everything that was sent before, or the session has ended.
+func (p *process) roundTrip() {
+	_, _ = p.sess.SendRequest("keepalive@openssh.com", true, nil) // sshd declines it, which is a response too
 }
 
 // wait waits for the process to exit, and for all its output.

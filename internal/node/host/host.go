@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"time"
 )
 
 // Host is a machine on which quorate can run commands. Every error names the host. An unreachable host always yields an error, never an
@@ -57,8 +58,12 @@ type Cmd struct {
 	// data. Each MiB adds a second to the time limit, unless the context has a deadline.
 	Data  []string
 	Bytes int64
+	// Extra is added to the time limit in the same way, for a command that watches its own progress.
+	Extra time.Duration
 	// Stream is for a command that exits at the end of Stdin. It may run as long as it keeps reading. It cannot be combined with Unit.
 	Stream bool
+	// OutputIsProgress makes any output restart the caller's limits.Idle. It cannot be combined with Unit.
+	OutputIsProgress bool
 }
 
 // label names the command in an error.

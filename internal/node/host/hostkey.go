@@ -14,30 +14,29 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// promptMu serializes prompts about host keys, and writes to known_hosts.
+// promptMu serializes prompts, and writes to known_hosts.
 var promptMu sync.Mutex
 
 // hostKeys verifies host keys strictly against known_hosts. An unknown key needs confirmation, and a changed key is always rejected.
 type hostKeys struct {
 	cfg  Config
 	file string
-	// pause and resume suspend the connect timeout while the user is prompted.
-	pause, resume func()
 }
 
 // usualKnown is ssh's default known_hosts file.
 const usualKnown = "~/.ssh/known_hosts"
 
-func newHostKeys(c Config, pause, resume func()) (*hostKeys, error) {
+func newHostKeys(c Config) (*hostKeys, error) {
 	file := cmp.Or(c.KnownHostsFile, cmp.Or(c.own.known...), usualKnown)
 	file, err := expand(file)
 	if err != nil {
 		return nil, Errorf(c.Name, "ssh.knownHostsFile: %w", err)
 	}
-	return &hostKeys{cfg: c, file: file, pause: pause, resume: resume}, nil
+	return &hostKeys{cfg: c, file: file}, nil
 }
 
 // read parses the files' current content, because other processes may have added to them.
@@ -98,13 +97,20 @@ func (k *hostKeys) algorithms(addr string) ([]string, error) {
 
 // check is the ssh.HostKeyCallback.
 func (k *hostKeys) check(addr string, remote net.Addr, key ssh.PublicKey) error {
-	err := k.lookup(addr, remote, key)
 	var bad *knownhosts.KeyError
+	if own := k.cfg.own.standsFor; own != "" { // a name in the SSH configuration may belong to a host of another cluster
+		for _, port := range []string{"22", strconv.Itoa(k.cfg.Port)} {
+			recorded := net.JoinHostPort(own, port)
+			if err := k.lookup(recorded, remote, key); recorded != addr && errors.As(err, &bad) && len(bad.Want) > 0 {
+				return fmt.Errorf("%w: %s is not the machine whose key is recorded for %s", errHostKey, addr, own)
+			}
+		}
+	}
+
+	err := k.lookup(addr, remote, key)
 	if !errors.As(err, &bad) || len(bad.Want) > 0 {
 		return err
 	}
-	k.pause()
-	defer k.resume()
 	promptMu.Lock()
 	defer promptMu.Unlock()
 	// In the meantime, the key may have been accepted for another host at the same address.
@@ -123,6 +129,7 @@ func (k *hostKeys) check(addr string, remote net.Addr, key ssh.PublicKey) error 
 			"/etc/ssh/ssh_host_*_key.pub), then use --accept-new or ssh-keyscan -p %d %s >> %s",
 			errHostKey, addr, key.Type(), fingerprint, k.file, k.cfg.Port, k.cfg.Address, k.file)
 	}
+	defer limits.Pause()()
 	yes, err := k.cfg.Confirm(fmt.Sprintf("%s (%s)", k.cfg.Name, addr), fingerprint)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errHostKey, err)

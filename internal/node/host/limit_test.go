@@ -8,27 +8,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
-)
 
-func TestLimitIsPostponedByProgress(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := WithLimit(t.Context(), time.Minute)
-		defer cancel()
-		child, cancelChild := context.WithCancel(ctx)
-		defer cancelChild()
-		begun := time.Now()
-		for range 10 {
-			time.Sleep(50 * time.Second)
-			Progressed(child)
-		}
-		<-child.Done()
-		if took := time.Since(begun); took != 560*time.Second || !errors.Is(child.Err(), context.DeadlineExceeded) {
-			t.Errorf("after %s: %v", took, child.Err())
-		}
-	})
-}
+	"quorate.dev/quorate/internal/util/limits"
+)
 
 func TestCommandsWithoutADeadline(t *testing.T) {
 	const limit = 3 * time.Second
@@ -53,6 +36,17 @@ func TestCommandsWithoutADeadline(t *testing.T) {
 		defer cancel()
 		if _, err := h.Run(step, Cmd{Args: []string{"sleep", "7"}, Data: []string{db, db + ".missing"}}); err != nil {
 			t.Error(err)
+		}
+	})
+	t.Run("a script lasts while it prints", func(t *testing.T) {
+		t.Parallel()
+		ctx, cancel := limits.Idle(t.Context(), limit)
+		defer cancel()
+		script := "for i in $(seq 28); do printf .; sleep 0.25; done; sleep 20"
+		res, err := h.Run(ctx, Cmd{Args: []string{"sh", "-c", script}, OutputIsProgress: true})
+		mentions(t, err, "timed out", "--timeout-factor")
+		if len(res.Stdout) != 28 {
+			t.Errorf("it was cut off after %q", res.Stdout)
 		}
 	})
 	t.Run("a stream lasts until it stalls", func(t *testing.T) {

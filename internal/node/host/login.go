@@ -7,7 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
+
+	"golang.org/x/crypto/ssh"
+
+	"quorate.dev/quorate/internal/util/limits"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // refusal is an error that means that the user may not log in.
@@ -15,31 +21,123 @@ type refusal struct{ error }
 
 func (r refusal) Unwrap() error { return r.error }
 
-// login connects as the user in c. If root is refused, it tries the user that the SSH configuration specifies for the host.
+// attempt is one way to log in.
+type attempt struct {
+	name string // identifies it in the cache
+	user string
+	with offer
+	ssh  bool // let OpenSSH log in
+
+	lastResort bool
+}
+
+// attempts lists the ways to log in, in order. OpenSSH comes last: it can use credentials that quorate cannot, such as a key with a
+// passphrase, a security key or a second factor.
+func attempts(c Config, usual offer, excluded []ssh.Signer) (all []attempt) {
+	users := lists.Without([]string{c.User, c.own.user}, []string{""})
+	for _, user := range users {
+		all = append(all, attempt{name: "as " + user, user: user, with: usual})
+	}
+
+	rest := offer{keys: excluded}
+	if len(usual.keys) > 0 { // they may use up the attempts
+		rest.password = usual.password
+	}
+	for _, user := range users {
+		all = append(all, attempt{name: "with other credentials as " + user, user: user, with: rest, lastResort: true})
+	}
+
+	all = slices.DeleteFunc(all, func(a attempt) bool { return a.with.isEmpty() })
+	if c.own.name != "" && !c.via && c.KeyFile+c.PasswordFile+c.KnownHostsFile+c.Jump == "" {
+		all = append(all, attempt{name: "with ssh", user: users[len(users)-1], ssh: true, lastResort: true})
+	}
+	return all
+}
+
+// login connects as the user in c. If root is refused, it tries the user that ssh would choose. What has worked before comes first,
+// because a hardened host bans an address after a few refusals.
 func login(ctx context.Context, c Config) (*conn, error) {
-	n, err := connect(ctx, c)
-	if c.own.user == "" {
-		return n, err
-	}
-	if err == nil && !c.via {
-		if err = n.takesCommands(ctx); err != nil {
-			n.close()
-		}
-	}
-	var refused refusal
-	switch {
-	case err == nil:
-		return n, nil
-	case !errors.As(err, &refused):
+	usual, excluded, agents, err := credentials(c)
+	if err != nil {
 		return nil, err
 	}
-	second := c
-	second.User, second.own.user = c.own.user, ""
-	n, other := connect(ctx, second)
-	if errors.As(other, &refused) {
-		return nil, Errorf(c.Name, "%s; and %w", Reason(other, c.Name), refusal{errors.New(Reason(err, c.Name))})
+	defer agents.Close()
+	defer context.AfterFunc(ctx, func() { _ = agents.Close() })() // an agent may be waiting for a person
+	defer holdProxyJump(c)()
+
+	all := attempts(c, usual, excluded)
+	if _, failed := c.Passwords.exhausted.Load(c.routeKey()); failed { // a run tries a host again and again
+		all = slices.DeleteFunc(all, func(a attempt) bool { return a.lastResort && !usual.isEmpty() })
+		c.noPrompt = true
 	}
-	return n, other
+	cache := loginCacheOf(c)
+
+	var refusals []error
+	for _, a := range startingWith(cache.read(), all) {
+		n, err := a.try(ctx, c)
+		if err == nil && a.name == all[0].name {
+			cache.write("")
+			return n, nil
+		}
+		if err == nil {
+			cache.write(a.name)
+			return n, nil
+		}
+
+		isRefused := errors.As(err, new(refusal))
+		if !isRefused && (!a.lastResort || len(refusals) == 0) {
+			return nil, err
+		}
+		if !a.lastResort || len(refusals) == 0 { // or it would only repeat the first errors
+			refusals = append(refusals, err)
+		}
+		limits.Progressed(ctx)
+	}
+
+	c.Passwords.exhausted.Store(c.routeKey(), true)
+	if usual.isEmpty() {
+		refusals = append(refusals, Errorf(c.Name, "no key to log in with: set ssh.keyFile, or start an agent and run ssh-add; or set %s",
+			c.passwordKey()))
+	}
+	return nil, refused(c, refusals)
+}
+
+func startingWith(name string, all []attempt) []attempt {
+	i := slices.IndexFunc(all, func(a attempt) bool { return a.name == name })
+	if i < 0 {
+		return all
+	}
+	return slices.Concat(all[i:i+1], all[:i], all[i+1:])
+}
+
+// refused combines the errors of all attempts.
+func refused(c Config, refusals []error) error {
+	if len(refusals) == 1 {
+		return refusals[0]
+	}
+
+	slices.Reverse(refusals)
+	reasons := lists.Map(refusals, func(err error) string { return Reason(err, c.Name) })
+	return Errorf(c.Name, "%w", refusal{errors.New(strings.Join(reasons, "; and "))})
+}
+
+func (a attempt) try(ctx context.Context, c Config) (*conn, error) {
+	hasAlternative := c.own.user != "" && a.user != c.own.user
+	c.User = a.user
+	c.own.user = ""
+	if a.ssh {
+		return loginWithSSH(ctx, c)
+	}
+
+	n, err := connect(ctx, c, a.with)
+	if err != nil || !hasAlternative || c.via {
+		return n, err
+	}
+	if err := n.takesCommands(ctx); err != nil {
+		n.close()
+		return nil, err
+	}
+	return n, nil
 }
 
 // loginAsPattern matches the message with which cloud images respond to any command from root.

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Lookups lets hosts share a run of `ssh -G` if the configuration cannot tell them apart. ssh still computes every setting: this
@@ -18,6 +20,15 @@ type Lookups struct {
 	text     string   // of all configuration files, in lower case
 	patterns []string // of their Host lines
 	shared   bool     // nothing but the patterns makes hosts differ
+
+	aliases map[string][]string // the names of Host blocks, by their HostName in lower case
+
+	commonOnce sync.Once
+	common     settings // of a host that the configuration does not mention; nil if ssh has failed
+
+	modelMu   sync.Mutex
+	model     model           // see firstModel
+	notModels map[string]bool // names that have no settings of their own
 
 	groups sync.Map // of *lookup, by the patterns that match
 }
@@ -86,17 +97,19 @@ func (l *Lookups) read(log string) bool {
 			files = append(files, file)
 		}
 	}
-	if len(files) == 0 || files[0] != stdinConfig || len(log) >= maxStderr {
+	isIncluder := func(file string) bool { return strings.HasPrefix(path.Base(file), includerPrefix) }
+	if len(files) == 0 || !isIncluder(files[0]) || len(log) >= maxStderr {
 		return false
 	}
 	for _, file := range slices.Compact(slices.Sorted(slices.Values(files))) {
-		if file == stdinConfig {
+		if isIncluder(file) {
 			continue
 		}
 		text, err := os.ReadFile(file)
 		if err != nil {
 			return false
 		}
+		l.readAliases(string(text))
 		l.text += strings.NewReplacer(`"`, "", "'", "").Replace(strings.ToLower(string(text))) + "\n"
 	}
 	for line := range strings.Lines(l.text) {
@@ -111,7 +124,7 @@ func (l *Lookups) read(log string) bool {
 func (l *Lookups) readLine(line string) bool {
 	words := strings.Fields(strings.Replace(line, "=", " ", 1))
 	switch {
-	case len(words) == 0, words[0][0] == '#', words[0] == "controlpath": // quorate does not use that
+	case len(words) == 0, words[0][0] == '#', words[0] == "controlpath": // loginWithSSH looks that up again
 	case words[0] == "host":
 		for _, pattern := range words[1:] {
 			l.patterns = append(l.patterns, strings.TrimPrefix(pattern, "!"))
@@ -123,4 +136,29 @@ func (l *Lookups) readLine(line string) bool {
 		return false
 	}
 	return true
+}
+
+// readAliases collects the Host blocks that have a HostName. They are only candidates: ssh confirms each before it is used.
+func (l *Lookups) readAliases(text string) {
+	if l.aliases == nil {
+		l.aliases = map[string][]string{}
+	}
+
+	alias := ""
+	for line := range strings.Lines(text) {
+		words := strings.Fields(strings.NewReplacer("=", " ", `"`, "").Replace(line))
+		if len(words) < 2 {
+			continue
+		}
+		switch strings.ToLower(words[0]) {
+		case "host":
+			alias, _ = lists.Find(words[1:], func(pattern string) bool { return !strings.ContainsAny(pattern, "*?!") })
+		case "match":
+			alias = ""
+		case "hostname":
+			if target := strings.ToLower(words[1]); alias != "" {
+				l.aliases[target] = append(l.aliases[target], alias)
+			}
+		}
+	}
 }

@@ -4,22 +4,17 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
-// Timeouts for TCP connections. A host's kernel responds to a SYN at once however busy the host is, so only packet loss and distance cost
-// time. Linux retransmits a SYN after 1 s and 3 s (RFC 6298, section 2; tcp(7), tcp_syn_retries). dialTimeout allows three SYNs.
-// quietAfter allows two, which is enough for a round trip of 0.6 s (a satellite link) with the first SYN lost.
-const (
-	dialTimeout   = 5 * time.Second
-	quietAfter    = 2 * time.Second
-	quickResponse = 200 * time.Millisecond
-)
+// quickResponse is the longest time for a TCP connection that shows the route to be fast.
+const quickResponse = 200 * time.Millisecond
 
 // Timeouts for logins. The kernel accepts connections even if the host's processes hang. A server that sends nothing during login gets
-// silenceFactor times as long as the slowest other login took, but at least minSilence.
+// silenceFactor times as long as the slowest other login took, but at least limits.QuietLogin.
 const (
 	silenceFactor = 20
-	minSilence    = 6 * time.Second
 	silenceTick   = 200 * time.Millisecond
 )
 
@@ -45,7 +40,7 @@ func (p *Pace) loggedIn(d time.Duration) {
 }
 
 // withIdleTimeout returns a context that is canceled if the server sends nothing for too long during login, compared with other hosts.
-// lastRead returns when it last sent data.
+// lastRead returns when it last sent data, by limits.Now.
 func (p *Pace) withIdleTimeout(ctx context.Context, lastRead func() time.Time) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	if p == nil {
@@ -60,7 +55,7 @@ func (p *Pace) withIdleTimeout(ctx context.Context, lastRead func() time.Time) (
 				return
 			case <-tick.C:
 			}
-			if d := time.Duration(p.slowest.Load()); d > 0 && time.Since(lastRead()) > max(minSilence, silenceFactor*d) {
+			if d := time.Duration(p.slowest.Load()); d > 0 && limits.Since(lastRead()) > max(limits.Stretch(limits.QuietLogin), silenceFactor*d) {
 				cancel()
 				return
 			}
@@ -82,13 +77,13 @@ func (p *Pace) took(d time.Duration) {
 	}
 }
 
-// limit returns a context for a dial that ends after limit, or after quietAfter if another host has responded quickly.
+// limit returns a context for a dial that ends after limit, or after limits.QuietDial if another host has responded quickly.
 func (p *Pace) limit(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := limits.With(ctx, limit)
 	if p == nil {
 		return ctx, cancel
 	}
-	timer := time.AfterFunc(quietAfter, func() {
+	timer := time.AfterFunc(limits.Stretch(limits.QuietDial), func() {
 		if q := p.quickest.Load(); q != 0 && q < int64(quickResponse) {
 			cancel()
 		}

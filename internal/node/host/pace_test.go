@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -17,9 +18,9 @@ func TestPace(t *testing.T) {
 		others []time.Duration
 		want   time.Duration
 	}{
-		"nobody has answered":      {nil, dialTimeout},
-		"another answered quickly": {[]time.Duration{600 * time.Millisecond, 3 * time.Millisecond, time.Second}, quietAfter},
-		"all are far away":         {[]time.Duration{600 * time.Millisecond, 250 * time.Millisecond}, dialTimeout},
+		"nobody has answered":      {nil, limits.Dial},
+		"another answered quickly": {[]time.Duration{600 * time.Millisecond, 3 * time.Millisecond, time.Second}, limits.QuietDial},
+		"all are far away":         {[]time.Duration{600 * time.Millisecond, 250 * time.Millisecond}, limits.Dial},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := &Pace{}
@@ -27,7 +28,7 @@ func TestPace(t *testing.T) {
 				p.took(d)
 			}
 			begun := time.Now()
-			ctx, cancel := p.limit(context.Background(), dialTimeout)
+			ctx, cancel := p.limit(context.Background(), limits.Dial)
 			defer cancel()
 			<-ctx.Done()
 			if got := time.Since(begun); got != at.want {
@@ -39,10 +40,10 @@ func TestPace(t *testing.T) {
 		var p *Pace
 		p.took(time.Millisecond)
 		begun := time.Now()
-		ctx, cancel := p.limit(context.Background(), dialTimeout)
+		ctx, cancel := p.limit(context.Background(), limits.Dial)
 		defer cancel()
 		<-ctx.Done()
-		if got := time.Since(begun); got != dialTimeout {
+		if got := time.Since(begun); got != limits.Dial {
 			t.Errorf("without a pace: given up after %s", got)
 		}
 	})
@@ -56,27 +57,27 @@ func TestPaceOfLogins(t *testing.T) {
 		want   time.Duration // 0 means never
 	}{
 		"nobody has logged in":           {nil, 0, 0},
-		"the others were quick":          {[]time.Duration{50 * time.Millisecond, 10 * time.Millisecond}, 0, minSilence},
+		"the others were quick":          {[]time.Duration{50 * time.Millisecond, 10 * time.Millisecond}, 0, limits.QuietLogin},
 		"one of the others was slow":     {[]time.Duration{time.Second / 2, 10 * time.Millisecond}, 0, 10 * time.Second},
-		"it is slow, and not silent yet": {[]time.Duration{10 * time.Millisecond}, 10 * time.Second, 10*time.Second + minSilence},
+		"it is slow, and not silent yet": {[]time.Duration{10 * time.Millisecond}, 10 * time.Second, 10*time.Second + limits.QuietLogin},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := &Pace{}
 			for _, d := range at.others {
 				p.loggedIn(d)
 			}
-			begun := time.Now()
+			begun := limits.Now()
 			whole, end := context.WithTimeout(context.Background(), time.Minute)
 			defer end()
 			ctx, cancel := p.withIdleTimeout(whole, func() time.Time {
-				if time.Since(begun) < at.speaks {
-					return time.Now()
+				if limits.Since(begun) < at.speaks {
+					return limits.Now()
 				}
 				return begun.Add(at.speaks)
 			})
 			defer cancel()
 			<-ctx.Done()
-			got := time.Since(begun)
+			got := limits.Since(begun)
 			if at.want == 0 && whole.Err() == nil || at.want > 0 && (got < at.want || got > at.want+3*silenceTick) {
 				t.Errorf("%s: given up after %s, want %s", name, got, at.want)
 			}

@@ -2,13 +2,12 @@ package host
 
 import (
 	"context"
+	"errors"
 	"net"
-	"os"
 	"os/exec"
-	"os/user"
-	"path/filepath"
-	"slices"
 	"strings"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // forwardsPerMaster keeps an ssh master process, which has four files open for each connection, below macOS's limit of 256.
@@ -17,22 +16,11 @@ const forwardsPerMaster = 50
 // dialProxyJump connects to a host as ssh does for a ProxyJump, so that the jump host may use anything that ssh supports. Hosts share
 // a master process. Without one, each ssh logs in by itself and reports its own error.
 func dialProxyJump(ctx context.Context, c Config) (net.Conn, error) {
-	b, leave := c.Bastions.join(bastionKey{proxyJump: c.own.jump}, forwardsPerMaster, func(ctx context.Context, b *bastion) {
-		ctx, cancel := context.WithTimeout(ctx, c.DialTimeout)
-		defer cancel()
-		b.dir = startMaster(ctx, c.own.jump)
-	})
-	select {
-	case <-ctx.Done():
-		leave()
-		return nil, c.unreachable("log in to jump host %s: %w", c.own.jump, errNoResponse)
-	case <-b.ready:
+	options, leave, err := proxyJumpOptions(ctx, c, c.addr())
+	if err != nil {
+		return nil, err
 	}
-	options := []string{"-W", c.addr()}
-	if b.dir != "" {
-		options = append(options, "-S", masterSocket(b.dir))
-	}
-	raw, err := byCommand(c, "ssh", jumpArgs(c.own.jump, options...)...)
+	raw, err := byCommand(c, "ssh", options...)
 	if err != nil {
 		leave()
 		return nil, err
@@ -40,40 +28,67 @@ func dialProxyJump(ctx context.Context, c Config) (net.Conn, error) {
 	return jumped{raw, leave}, nil
 }
 
-// jumpArgs returns the arguments with which ssh logs in to the last host of a ProxyJump, without any prompt.
-func jumpArgs(jump string, options ...string) []string {
-	args := []string{"-o", "BatchMode=yes"}
-	home, _ := os.UserHomeDir()
-	if u, err := user.Current(); err == nil && u.HomeDir != home { // ssh ignores $HOME
-		args = append(args, "-F", filepath.Join(home, ownConfig[2:]))
+// proxyJumpOptions waits for the login to the jump host, and returns the arguments with which ssh connects from there to an address.
+func proxyJumpOptions(ctx context.Context, c Config, address string) (args []string, leave func(), err error) {
+	b, leave := joinProxyJump(c)
+	select {
+	case <-ctx.Done():
+		leave()
+		return nil, nil, c.unreachable("log in to jump host %s: %w", c.own.jump, errNoResponse)
+	case <-b.ready:
 	}
+	if b.err != nil {
+		leave()
+		return nil, nil, Errorf(c.Name+jumpSuffix, "%s: try ssh %s", b.err.Error(), c.own.jump) // not a refusal by the host itself
+	}
+
+	options := []string{"-W", address}
+	if b.dir != "" {
+		options = append(options, "-S", masterSocket(b.dir))
+	}
+	return jumpArgs(c.own.jump, options...), leave, nil
+}
+
+func joinProxyJump(c Config) (b *bastion, leave func()) {
+	return c.Bastions.join(bastionKey{proxyJump: c.own.jump}, forwardsPerMaster, func(ctx context.Context, b *bastion) {
+		// The user's own master, if one is running, is used without an option.
+		check, cancel := limits.With(ctx, limits.SSHConfig)
+		defer cancel()
+		if exec.CommandContext(check, "ssh", jumpArgs(c.own.jump, "-O", "check")...).Run() == nil {
+			return
+		}
+
+		_, c.noPrompt = c.Passwords.exhausted.Load(c.own.jump)
+		dir, err := startMaster(ctx, c, func(options ...string) []string { return jumpArgs(c.own.jump, options...) })
+		b.dir = dir
+		if errors.As(err, new(refusal)) { // each host would repeat it
+			b.err = err
+			c.Passwords.exhausted.Store(c.own.jump, true)
+		}
+	})
+}
+
+// holdProxyJump keeps the login to the jump host open between two attempts to log in to a host, since it may have taken a second factor.
+func holdProxyJump(c Config) (release func()) {
+	if c.own.jump == "" || c.Bastions == nil {
+		return func() {}
+	}
+
+	b, leave := joinProxyJump(c)
+	c.Bastions.mu.Lock()
+	defer c.Bastions.mu.Unlock()
+	b.total-- // this is no connection
+	return leave
+}
+
+// jumpArgs returns the arguments with which ssh logs in to the last host of a ProxyJump. It does not prompt unless an option allows it.
+func jumpArgs(jump string, options ...string) []string {
 	last := jump
 	if i := strings.LastIndexByte(jump, ','); i >= 0 {
-		args, last = append(args, "-J", jump[:i]), jump[i+1:]
+		options, last = append(options, "-J", jump[:i]), jump[i+1:]
 	}
 	if !strings.HasPrefix(last, "ssh://") {
 		last = "ssh://" + last
 	}
-	return slices.Concat(args, options, []string{"--", last})
+	return sshArgs(last, options...)
 }
-
-// startMaster leaves an ssh in the background that is logged in to a jump host, and returns the private directory of its socket. That
-// ssh exits once it has been idle for a few seconds, even if quorate is killed. The result is "" if the login fails, or if the user
-// has configured connection sharing already.
-func startMaster(ctx context.Context, jump string) (dir string) {
-	settings, err := exec.CommandContext(ctx, "ssh", jumpArgs(jump, "-T", "-G")...).Output()
-	if err != nil || strings.Contains(string(settings), "\ncontrolpath ") {
-		return ""
-	}
-	if dir, err = os.MkdirTemp("", "quorate-ssh-"); err != nil {
-		return ""
-	}
-	args := jumpArgs(jump, "-f", "-N", "-M", "-S", masterSocket(dir), "-o", "ControlPersist=5", "-o", "ClearAllForwardings=yes")
-	if exec.CommandContext(ctx, "ssh", args...).Run() != nil {
-		_ = os.RemoveAll(dir)
-		return ""
-	}
-	return dir
-}
-
-func masterSocket(dir string) string { return filepath.Join(dir, "s") }

@@ -25,15 +25,16 @@ func (h *sshHost) run(ctx context.Context, c Cmd) (Result, error) {
 			return Result{}, Errorf(h.cfg.Name, "run %s: an argument has a NUL byte", c.label())
 		}
 	}
-	if !c.Stream {
+	if !c.Stream && !c.OutputIsProgress {
 		var cancel context.CancelFunc
-		ctx, cancel = h.withDeadline(ctx, c.Bytes+h.size(ctx, c.Data))
+		ctx, cancel = h.withDeadline(ctx, c.Extra+timeFor(c.Bytes+h.size(ctx, c.Data)))
 		defer cancel()
 	}
 	if c.Unit != "" {
 		return h.runUnit(ctx, c)
 	}
-	return h.exec(ctx, call{argv: c.Args, what: c.label(), secret: c.Secret, stdin: c.Stdin, stream: c.Stream})
+	return h.exec(ctx, call{argv: c.Args, what: c.label(), secret: c.Secret, stdin: c.Stdin, stream: c.Stream,
+		outputIsProgress: c.OutputIsProgress})
 }
 
 // ReadFile returns a file's bytes.

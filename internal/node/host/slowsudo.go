@@ -4,6 +4,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // ErrSlowSudo is wrapped by the error of a command that timed out on a host where sudo alone takes seconds.
@@ -22,13 +24,13 @@ type stopwatch struct {
 func (s *stopwatch) start() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.begun = time.Now()
+	s.begun = limits.Now()
 }
 
 func (s *stopwatch) stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ended = time.Now()
+	s.ended = limits.Now()
 }
 
 // took returns the elapsed time so far.
@@ -36,7 +38,7 @@ func (s *stopwatch) took() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ended.Before(s.begun) {
-		return time.Since(s.begun)
+		return limits.Since(s.begun)
 	}
 	return s.ended.Sub(s.begun)
 }

@@ -2,13 +2,12 @@ package host
 
 import (
 	"context"
-	_ "embed"
 	"errors"
-	"io"
-	"strings"
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // New returns a Host that connects over SSH on first use.
@@ -23,7 +22,7 @@ func New(c Config) Host {
 type sshHost struct {
 	cfg        Config
 	given      Config          // as passed to New
-	full       *Config         // with the user's SSH configuration, once that was read; guarded like cur
+	routes     []Config        // with the user's SSH configuration, once that was read; guarded like cur
 	life       context.Context // canceled by Close
 	end        context.CancelFunc
 	lock       chan struct{} // a mutex for cur; a channel, so that waiting can be canceled
@@ -70,7 +69,7 @@ func (h *sshHost) get(ctx context.Context) (*conn, error) {
 	select {
 	case h.lock <- struct{}{}:
 	case <-ctx.Done():
-		return nil, Errorf(h.cfg.Name, "connect: %w", ctx.Err())
+		return nil, Errorf(h.cfg.Name, "connect: %w", limits.WithHint(ctx.Err()))
 	}
 	defer func() { <-h.lock }()
 	if h.life.Err() != nil {
@@ -98,24 +97,23 @@ func (h *sshHost) establish(ctx context.Context) (*conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(h.life, cancel)()
-	if h.full == nil {
-		full := configured(ctx, h.given).withDefaults()
-		h.full = &full
+	if h.routes == nil {
+		h.routes = routesTo(ctx, h.given)
 	}
-	c, err := login(ctx, *h.full)
+	c, err := loginByAny(ctx, h.routes)
 	if err != nil {
-		return nil, h.full.hint(err)
+		return nil, err
 	}
 	if c.cfg.sudo() {
 		h.sudo.start()
-		err := c.trySudo(ctx)
+		err := c.becomeRoot(ctx)
 		h.sudo.stop()
 		if err != nil {
 			c.close()
-			return nil, h.full.hint(err)
+			return nil, c.cfg.hint(err)
 		}
 	}
-	h.full = &c.cfg
+	h.routes = []Config{c.cfg}
 	return c, nil
 }
 
@@ -134,7 +132,7 @@ func (h *sshHost) session(ctx context.Context) (*ssh.Session, *conn, error) {
 		var refused *ssh.OpenChannelError
 		switch {
 		case ctx.Err() != nil:
-			return nil, nil, Errorf(h.cfg.Name, "open session: %w", ctx.Err())
+			return nil, nil, Errorf(h.cfg.Name, "open session: %w", limits.WithHint(ctx.Err()))
 		case errors.As(err, &refused):
 			return nil, nil, Errorf(h.cfg.Name, "sshd refused a session: %w: see MaxSessions in its sshd_config", reported{err})
 		case again:
@@ -142,78 +140,4 @@ func (h *sshHost) session(ctx context.Context) (*ssh.Session, *conn, error) {
 		}
 		c.close()
 	}
-}
-
-// skipTo is a script that discards stdin up to a marker line, then execs its arguments. POSIX requires read to consume nothing beyond the
-// line. sudo reads the password from stdin only if it needs one, so this ensures that the command never sees it. The file is a
-// single line without comments, because it is part of every command line that sudo logs.
-//
-//go:embed skipto.sh
-var skipTo string
-
-const marker = "--quorate: input follows--"
-
-// asRoot returns the remote shell command that runs argv as root, and the text that must precede its input.
-func (c *conn) asRoot(argv []string) (command, first string, err error) {
-	switch {
-	case !c.cfg.sudo():
-	case c.cfg.SudoPasswordFile == "":
-		argv = append([]string{"sudo", "-n", "-H", "--"}, argv...)
-	default:
-		pw, err := readSecret(c.cfg.SudoPasswordFile)
-		if err != nil {
-			return "", "", Errorf(c.cfg.Name, "read ssh.sudoPasswordFile: %w", err)
-		}
-		argv = append([]string{"sudo", "-S", "-p", "", "-H", "--", "sh", "-c", strings.TrimSpace(skipTo), "sh", marker}, argv...)
-		first = pw + "\n" + marker + "\n"
-	}
-	command = "exec " + quoteAll(argv)
-	if len(command) > 120<<10 { // Linux limits one argument to 128 KiB
-		return "", "", Errorf(c.cfg.Name, "arguments of %d bytes are too long for a shell: pass them on stdin", len(command))
-	}
-	return command, first, nil
-}
-
-// trySudo verifies sudo once per connection, so that a wrong password is tried only once and no command's input is fed to sudo's prompt.
-func (c *conn) trySudo(ctx context.Context) error {
-	command, first, err := c.asRoot([]string{"true"})
-	if err != nil {
-		return err
-	}
-	began := time.Now()
-	s, err := c.session(ctx)
-	if err != nil {
-		return lost(c.cfg.Name, "open session", err)
-	}
-	defer c.release()
-	defer s.Close()
-	// Send only the password. If it is wrong, sudo then reads EOF.
-	s.Stdin = io.Reader(strings.NewReader(strings.SplitAfter(first, "\n")[0]))
-	out := &buffer{maxBytes: maxStderr, full: make(chan struct{})}
-	s.Stdout, s.Stderr = out, out
-	waiting, stop := until(ctx, out.full)
-	defer stop()
-	_, err = await(waiting, func() (struct{}, error) { return struct{}{}, s.Run(command) }, func(struct{}) {})
-	var exit *ssh.ExitError
-	switch {
-	case out.isFull():
-		return loginOutputError(c.cfg.Name, "sudo")
-	case err == nil:
-		return nil
-	case ctx.Err() != nil:
-		return cutShort(ctx, c.cfg.Name, "sudo", began)
-	case !errors.As(err, &exit):
-		return lost(c.cfg.Name, "sudo", err)
-	case strings.Contains(string(out.Bytes()), "must have a tty"):
-		return Errorf(c.cfg.Name, "user %s cannot become root because sudo requires a terminal: put %q into /etc/sudoers.d/quorate there",
-			c.cfg.User, "Defaults:"+c.cfg.User+" !requiretty")
-	case exit.ExitStatus() == 127: // command not found
-		return Errorf(c.cfg.Name, "user %s cannot become root: %s: install sudo there, or set ssh.user: root", c.cfg.User,
-			lastLine(string(out.Bytes())))
-	case c.cfg.SudoPasswordFile == "":
-		return Errorf(c.cfg.Name, "user %s cannot become root: %s: put %q into /etc/sudoers.d/quorate there, or set ssh.sudoPasswordFile",
-			c.cfg.User, lastLine(string(out.Bytes())), c.cfg.User+" ALL=(ALL) NOPASSWD: ALL")
-	}
-	return Errorf(c.cfg.Name, "user %s cannot become root with the password in %s: %s",
-		c.cfg.User, c.cfg.SudoPasswordFile, lastLine(string(out.Bytes())))
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // home creates a home directory with this SSH configuration, in which %s stands for the directory.
-func home(t *testing.T, config string) string {
+func home(t testing.TB, config string) string {
 	t.Helper()
 	dir := t.TempDir()
 	if err := os.Mkdir(dir+"/.ssh", 0o700); err != nil {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 //go:embed unit.sh
@@ -24,7 +26,7 @@ func (h *sshHost) runUnit(ctx context.Context, c Cmd) (Result, error) {
 	if !unitForm.MatchString(c.Unit) {
 		return Result{}, Errorf(h.cfg.Name, "run %s: %q is not a valid unit name: use letters, digits, '.', '_' and '-'", what, c.Unit)
 	}
-	began, unit := time.Now(), "quorate-"+c.Unit
+	began, unit := limits.Now(), "quorate-"+c.Unit
 	limit := 0
 	if end, ok := ctx.Deadline(); ok {
 		limit = max(1, int(time.Until(end).Seconds())+1)
@@ -64,7 +66,7 @@ func (h *sshHost) unitTimedOut(ctx context.Context, c Cmd, unit string, live *li
 	if !live.hasLine("state", "started") && live.hasLine("state", "wait") {
 		return fmt.Errorf("%w: an earlier run is still in progress as unit %s: see systemctl status %s, or stop it", err, unit, unit)
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
+	ctx, cancel := limits.With(context.WithoutCancel(ctx), limits.Inspect)
 	defer cancel()
 	_, serr := h.exec(ctx, call{argv: []string{"systemctl", "stop", unit + ".service"}, what: "stop unit " + unit})
 	if exit, is := errors.AsType[*ExitError](serr); is && strings.Contains(exit.Stderr, "not loaded") {
@@ -96,7 +98,7 @@ func (h *sshHost) unitExit(c Cmd, f []string, res Result) error {
 	code, err := strconv.Atoi(f[1])
 	switch {
 	case f[2] == "timeout":
-		return Errorf(h.cfg.Name, "%s: timed out, the unit was stopped: %w", c.label(), context.DeadlineExceeded)
+		return Errorf(h.cfg.Name, "%s: timed out, the unit was stopped: %w", c.label(), limits.WithHint(context.DeadlineExceeded))
 	case f[0] == "exited" && err == nil && code == 0:
 		return nil
 	case f[0] == "exited" && err == nil:

@@ -16,6 +16,8 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 //go:embed upload.sh
@@ -62,7 +64,7 @@ func (h *sshHost) Upload(ctx context.Context, from Blob, path string) (int64, er
 	if start > 0 {
 		fresh = "no"
 	}
-	packed := pack(&watched{f, start, func(done int64) { Progressed(ctx); ReportProgress(ctx, done, from.Size) }}, reply[0])
+	packed := pack(&watched{f, start, func(done int64) { limits.Progressed(ctx); ReportProgress(ctx, done, from.Size) }}, reply[0])
 	defer packed.Close()
 	sent := &counter{Reader: packed}
 	_, err = h.script(ctx, what, Safe+uploadScript+fmt.Sprintf("frame taken; receive %s %s %s %s %s %s; frame_end\n",

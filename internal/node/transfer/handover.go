@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -31,8 +32,8 @@ type Notes struct {
 	Progress func(done, total int64) // may be nil
 }
 
-// streams limits the concurrent uploads to hosts that could copy from each other: enough to saturate the link, but few enough that
-// each file soon becomes available to the others.
+// streams limits the concurrent uploads: enough to saturate the link, but few enough that each file soon becomes available to the
+// other hosts.
 const streams = 4
 
 // Distributor tracks which host has which file during one run.
@@ -43,6 +44,7 @@ type Distributor struct {
 	mu       sync.Mutex
 	owners   []*owner
 	sending  map[string]int  // the number of uploads in progress, by digest
+	uploads  int             // their total
 	isolated map[string]bool // hosts that cannot reach the others
 	changed  chan struct{}   // closed when any of this has changed
 }
@@ -121,7 +123,7 @@ func (d *Distributor) Deliver(ctx context.Context, to Peer, files []File, n Note
 			select {
 			case <-changed:
 			case <-time.After(beat):
-				host.Progressed(ctx) // the transfer that this one waits for has its own limit
+				limits.Progressed(ctx) // the transfer that this one waits for has its own limit
 			case <-ctx.Done():
 				return host.Errorf(to.Name(), "wait for another host that is receiving the same files: %w", ctx.Err())
 			}
@@ -152,13 +154,18 @@ func (d *Distributor) next(to Peer, left []File) (from *owner, now []File, chang
 	}
 	for _, f := range left {
 		given := slices.ContainsFunc(d.owners, func(o *owner) bool { return o.gives(f, to) })
-		if d.isolated[to.Name()] || !given && d.sending[f.SHA256] == 0 && len(d.sending) < streams {
+		needsUpload := d.isolated[to.Name()] || (!given && d.sending[f.SHA256] == 0)
+		if needsUpload && d.uploads < streams {
+			d.uploads++
 			if d.sending == nil {
 				d.sending = map[string]int{}
 			}
 			d.sending[f.SHA256]++
 			return nil, []File{f}, nil
 		}
+	}
+	if d.isolated[to.Name()] {
+		return nil, nil, d.changed
 	}
 	for _, o := range d.owners {
 		some := slices.DeleteFunc(slices.Clone(left), func(f File) bool { return !o.gives(f, to) })
@@ -177,6 +184,7 @@ func (d *Distributor) send(ctx context.Context, to Peer, f File) (err error) {
 	defer func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
+		d.uploads--
 		if d.sending[f.SHA256]--; d.sending[f.SHA256] == 0 {
 			delete(d.sending, f.SHA256)
 		}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // piece is how much of a file is read at once.
@@ -29,7 +30,7 @@ func relay(ctx context.Context, from, to host.Host, at string, f File) error {
 		if err != nil {
 			return err
 		}
-		host.Progressed(ctx)
+		limits.Progressed(ctx)
 		if _, err := io.MultiWriter(here, sum).Write(part.Stdout); err != nil {
 			return err
 		}

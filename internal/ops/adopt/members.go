@@ -8,13 +8,13 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/adopt/offline"
 	"quorate.dev/quorate/internal/ops/adopt/ownetcd"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -25,9 +25,6 @@ type Member struct {
 	Version       string   // empty if the member did not respond in time
 	URLs          []string // for peers and clients
 }
-
-// versionTimeout keeps a dead member from delaying the report.
-const versionTimeout = 2 * time.Second
 
 // listMembers reads the member list from the first of the API server's etcd servers that responds.
 func listMembers(ctx context.Context, h host.Host, seen Seen) ([]Member, error) {
@@ -42,7 +39,7 @@ func listMembers(ctx context.Context, h host.Host, seen Seen) ([]Member, error) 
 		}
 	}
 	members := membersOf(list)
-	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
+	ctx, cancel := limits.With(ctx, limits.Brief)
 	defer cancel()
 	host.Each(list, func(i int, m etcd.Member) {
 		if len(m.ClientURLs) > 0 {

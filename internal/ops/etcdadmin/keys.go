@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -73,7 +73,7 @@ func (g *Guard) kubeadmConfiguration(ctx context.Context) []byte {
 	if g.API == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := limits.With(ctx, 2*limits.Query)
 	defer cancel()
 	c, err := g.API(ctx, g.Seen)
 	if err != nil {

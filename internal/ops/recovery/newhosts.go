@@ -10,13 +10,13 @@ import (
 	"slices"
 	"time"
 
-	"quorate.dev/quorate/internal/node/host"
-
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -156,7 +156,7 @@ func (s Survey) stillServing(ctx context.Context, addresses []string) error {
 	}
 	config := &tls.Config{ServerName: "kubernetes", RootCAs: x509.NewCertPool()}
 	config.RootCAs.AppendCertsFromPEM(s.ob.Shared.CA.Cert)
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	ctx, cancel := limits.With(ctx, limits.Brief)
 	defer cancel()
 	errs := make([]error, len(addresses))
 	host.Each(addresses, func(i int, address string) {

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step/run"
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/seconds"
 )
@@ -57,7 +58,7 @@ func (r *Roll) wouldComeBack(ctx context.Context, id model.HostID) error {
 
 	ob := *r.seen  // the other hosts of the batch share the original
 	if !critical { // otherwise, recheck has just observed it
-		facts := inspect.Probe(ctx, r.Hosts[id], ob.Goal, id, inspect.MostTime)
+		facts := inspect.Probe(ctx, r.Hosts[id], ob.Goal, id, limits.SlowProbe)
 		if facts.Err != nil {
 			return facts.Err
 		}

@@ -21,6 +21,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/plan"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -171,7 +172,7 @@ func (r *Roll) stopped(ctx context.Context, ids []model.HostID, cause error) err
 	if errors.As(context.Cause(ctx), new(engine.LockLostError)) {
 		return cause
 	}
-	cordoning, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+	cordoning, cancel := limits.With(context.WithoutCancel(ctx), 2*limits.Query)
 	defer cancel()
 	for _, id := range lists.Where(ids, r.isNode) {
 		text := fmt.Sprintf("%s stays cordoned", id)

@@ -10,7 +10,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/config/layout"
@@ -19,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/plain"
 )
@@ -35,7 +35,7 @@ var copiesScript = "PLACES='" + usualPlaces + "'\n" + copiesText
 // With newKey, such a component would stop working, so a failed search is refused too.
 func otherCopies(ctx context.Context, hosts map[model.HostID]host.Host, ob *observe.Observation, keys []model.Key, newKey bool,
 	consequence func(pki.Signer) string) (notes []string, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := limits.With(ctx, limits.Search)
 	defer cancel()
 	ids, searched := ob.LoggedIn(), map[string]bool{}
 	for _, k := range keys {

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/plain"
 )
@@ -77,7 +78,7 @@ type certUse struct {
 
 // auditedUsers returns the clients that the audit logs show with a certificate of the old CA, and which logs could not be read.
 func auditedUsers(ctx context.Context, hosts map[model.HostID]host.Host, ob *observe.Observation, switched bool) (users, unread []string) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	ctx, cancel := limits.With(ctx, limits.LongSearch)
 	defer cancel()
 	ids := lists.Where(ob.LoggedIn(), func(id model.HostID) bool { return ob.Goal.Host(id).Node.ControlPlane })
 	replies, errs := make([]host.Reply, len(ids)), make([]error, len(ids))

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -19,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/ops/etcdadmin"
 	"quorate.dev/quorate/internal/ops/scratch"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // Storage is how a cluster's API servers store objects.
@@ -113,7 +113,7 @@ func (s *Sources) OnHosts(g *etcdadmin.Guard, savedDir string) {
 
 // changesSince reads the changes after a revision from etcd. It fails if they are compacted.
 func changesSince(ctx context.Context, client *clientv3.Client, revision int64) (all []Change, err error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := limits.With(ctx, limits.Search)
 	defer cancel()
 	now, err := client.Get(ctx, "/", clientv3.WithRev(revision), clientv3.WithCountOnly())
 	if err != nil || now.Header.Revision == revision {

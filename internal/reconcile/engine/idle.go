@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 const (
@@ -88,7 +89,7 @@ func (e *Engine) LeaveIdle(ctx context.Context, ob *observe.Observation, wait ti
 // leaveIdle runs one idle watch on its own connection.
 func leaveIdle(ctx context.Context, dial func(context.Context, string, string) (net.Conn, error), config *tls.Config, name string,
 	wait time.Duration) (is Idle) {
-	ctx, cancel := context.WithTimeout(ctx, wait+idleLate)
+	ctx, cancel := limits.With(ctx, wait+idleLate)
 	defer cancel()
 	client := &http.Transport{DialContext: dial, TLSClientConfig: config, DisableKeepAlives: true}
 	defer client.CloseIdleConnections()

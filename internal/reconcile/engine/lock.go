@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/user"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -18,15 +19,14 @@ import (
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
 const (
 	// lockBeat is the heartbeat interval. After four missed heartbeats the host releases the lock, whether the network or the holder has
 	// failed.
-	lockBeat = 5 * time.Second
-	// lockWait is the timeout for one attempt on one host.
-	lockWait = 8 * time.Second
+	lockBeat = limits.LockSilence / 4
 	// lockTaken is the exit status when another process holds the lock. The holder is printed on stdout.
 	lockTaken = 75
 )
@@ -195,7 +195,7 @@ func (l *lock) hold(ctx context.Context, holding func()) error {
 	out, in := io.Pipe()
 	defer in.Close()
 	end := make(chan error, 1)
-	silence := fmt.Sprint(max(1, int((4 * l.beat).Seconds())))
+	silence := fmt.Sprint(max(1, int(limits.Stretch(4*l.beat).Seconds())))
 	go func() {
 		// Do not cancel the script: it exits when stdin closes, and then removes the info file.
 		reply, err := host.Query(context.WithoutCancel(ctx), l.host, host.Script{What: "hold the lock", Text: lockScript,
@@ -209,10 +209,11 @@ func (l *lock) hold(ctx context.Context, holding func()) error {
 		end <- err
 	}()
 	seen := make(chan error, 1)
-	ask, stop := context.WithTimeout(ctx, lockWait)
+	ask, stop := limits.With(ctx, limits.Lock)
 	defer stop()
 	go func() {
-		_, err := host.Query(ask, l.host, host.Script{What: "check who holds the lock", Text: lockSeen, Args: []string{l.dir, l.run}})
+		_, err := host.Query(ask, l.host, host.Script{What: "check who holds the lock", Text: lockSeen,
+			Args: []string{l.dir, l.run, strconv.Itoa(limits.Factor())}})
 		seen <- err
 	}()
 	go l.beats(ctx, in)

@@ -7,14 +7,13 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
 const (
 	// glanceEvery is how often all hosts are observed while steps are running.
 	glanceEvery = 15 * time.Second
-	// quorumTime is how long a run continues after etcd loses quorum. Members that merely restarted are back by then.
-	quorumTime = time.Minute
 )
 
 // QuorumLostError stops a run during which etcd permanently lost quorum, since the remaining steps would
@@ -84,17 +83,17 @@ func (w *work) members(have model.Cluster) {
 	}
 }
 
-// quorum returns an error once etcd has been without quorum for quorumTime.
+// quorum returns an error once etcd has been without quorum for limits.Quorum.
 func (w *work) quorum(ob *observe.Observation) error {
 	w.members(ob.Have)
 	switch {
 	case ob.Recovering() || !w.quorumLost(ob.Have):
 		w.lost = time.Time{}
 	case w.lost.IsZero():
-		w.lost = time.Now()
+		w.lost = limits.Now()
 		w.tell(Event{Kind: Note, Text: fmt.Sprintf("%s; waiting up to %s for members to come back", lostQuorum(ob.Have),
-			seconds.Seconds(quorumTime))})
-	case time.Since(w.lost) > quorumTime:
+			seconds.Seconds(limits.Stretch(limits.Quorum)))})
+	case limits.Since(w.lost) > limits.Stretch(limits.Quorum):
 		return QuorumLostError{ob.Have}
 	}
 	return nil

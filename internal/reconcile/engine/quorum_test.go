@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // A run continues while members may only be restarting, and ends if they stay down.
@@ -35,7 +36,7 @@ func TestQuorumLostForAWhile(t *testing.T) {
 	if len(notes) != 1 {
 		t.Errorf("it is not told once: %q", notes)
 	}
-	w.lost = w.lost.Add(-quorumTime - time.Second)
+	w.lost = w.lost.Add(-limits.Quorum - time.Second)
 	var lost QuorumLostError
 	if err := look("cp2", "cp3"); !errors.As(err, &lost) || err.Error() != "etcd has lost quorum: cp2 and cp3 do not respond" {
 		t.Errorf("%v", err)

@@ -19,6 +19,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/nodes"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/reconcile/step/setup"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
@@ -38,9 +39,6 @@ func (u UnfinishedError) Error() string {
 
 // Unwrap returns the wrapped errors.
 func (u UnfinishedError) Unwrap() []error { return slices.Collect(maps.Values(u.Hosts)) }
-
-// longTime is the timeout for resetting one host.
-const longTime = 15 * time.Minute
 
 // Reset removes everything that quorate installed from the hosts, in parallel, and the cluster's state from
 // adopted hosts. A failure on one host does not stop the others.
@@ -70,7 +68,7 @@ func (e *Engine) Reset(ctx context.Context, ids ...model.HostID) error {
 		e.tell(Event{Kind: StepRun, Step: &about, Text: about.Title})
 		begun := time.Now()
 		wg.Go(func() {
-			ctx, cancel := host.WithLimit(ctx, longTime)
+			ctx, cancel := host.WithLimit(ctx, limits.CopyStep)
 			defer cancel()
 			r := &running{about: about, begun: begun}
 			r.wait.command = func() string { return host.Running(ctx) }

@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/reconcile/step"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 const (
@@ -27,12 +28,6 @@ const (
 	// pollMost is the longest pause between observations. Up to this limit, the pause equals the time that the last one took, because a
 	// slow host is busy.
 	pollMost = 10 * time.Second
-	// stepTime is the timeout for a step's work, and again for its effect.
-	stepTime     = 3 * time.Minute
-	downloadTime = 10 * time.Minute
-	copyTime     = 15 * time.Minute
-	// explainTime is the timeout for collecting diagnostics from a host.
-	explainTime = 10 * time.Second
 )
 
 // running is a step in progress. The fields that its goroutine writes are guarded by work.mu.
@@ -71,15 +66,15 @@ func (e *Engine) Do(ctx context.Context, ob *observe.Observation, s plan.Step) e
 func (e *Engine) limit(a plan.About) time.Duration {
 	switch a.Limit {
 	case plan.DownloadLimit:
-		return downloadTime
+		return limits.DownloadStep
 	case plan.CopyLimit:
-		return copyTime
+		return limits.CopyStep
 	case plan.TrialLimit:
-		return 2 * stepTime
+		return 2 * limits.Step
 	case plan.DrainLimit:
-		return stepTime + e.DrainTime
+		return limits.Step + e.DrainTime
 	}
-	return stepTime
+	return limits.Step
 }
 
 // missing describes the part of a step's effect that has not been observed yet. If there are no words for it, fields lists the fields
@@ -157,7 +152,7 @@ func (r *running) explain(ctx context.Context) {
 	if !ok || ctx.Err() != nil || errors.Is(r.err, host.ErrUnreachable) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, explainTime)
+	ctx, cancel := limits.With(ctx, limits.Explain)
 	defer cancel()
 	if text := strings.TrimSpace(d.Diagnose(ctx, r.env)); text != "" {
 		r.err = fmt.Errorf("%w\n%s", r.err, text)

@@ -8,14 +8,12 @@ import (
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/seconds"
 )
 
 const (
-	// steadyTime is how long new steps are held back when an API server or etcd member stops serving. It may only be slow, and steps that
-	// are harmless without it could make the approved steps risky once it is back.
-	steadyTime = time.Minute
 	// steadyPause is the interval between observations during that time.
 	steadyPause = 2 * time.Second
 	// maxStarts is how often a run waits for that interval because a service is starting.
@@ -48,8 +46,8 @@ func (s served) now(h model.Host) (serves, gone bool) {
 	return h.Up() && h.Ready.Is(true), gone
 }
 
-// late returns the components that stopped serving less than steadyTime ago, although no step affects them. Components that are no longer
-// running are not waited for.
+// late returns the components that stopped serving less than limits.Steady ago, although no step affects them. Components that are no
+// longer running are not waited for.
 func (s steady) late(have model.Cluster, stops func(model.HostID, model.Cluster) bool, now time.Time) (late []served) {
 	for _, id := range have.IDs() {
 		h := have.Hosts[id]
@@ -65,7 +63,7 @@ func (s steady) late(have model.Cluster, stops func(model.HostID, model.Cluster)
 				delete(s, at)
 			case since.IsZero():
 				s[at], late = now, append(late, at)
-			case now.Sub(since) < steadyTime:
+			case now.Sub(since) < limits.Stretch(limits.Steady):
 				late = append(late, at)
 			}
 		}
@@ -78,7 +76,7 @@ func (w *work) holds(have model.Cluster) bool {
 	late := w.steady.late(have, w.stops, time.Now())
 	if len(late) > 0 && len(w.active) == 0 && !w.waits {
 		w.tell(Event{Kind: Note, Text: fmt.Sprintf("%s stopped responding; waiting up to %s before starting more steps",
-			strings.Join(lists.Map(late, served.String), ", "), seconds.Seconds(steadyTime))})
+			strings.Join(lists.Map(late, served.String), ", "), seconds.Seconds(limits.Stretch(limits.Steady)))})
 	}
 	w.waits = len(late) > 0 && (w.waits || len(w.active) == 0)
 	return len(late) > 0

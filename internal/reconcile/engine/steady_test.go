@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/step/steptest"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // An API server that is being removed stops responding for a while, or etcd's member list cannot be read. Removing that server from the
@@ -26,7 +27,7 @@ func TestSteady(t *testing.T) {
 			}
 		},
 	} {
-		for _, silent := range []time.Duration{0, steadyTime / 2, time.Hour} {
+		for _, silent := range []time.Duration{0, limits.Steady / 2, time.Hour} {
 			t.Run(fmt.Sprintf("%s for %s", name, silent), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) { lateFor(t, silent, late) })
 			})
@@ -55,7 +56,7 @@ func lateFor(t *testing.T, silent time.Duration, late func(*model.Cluster)) {
 	if err != nil || p.Empty() {
 		t.Fatal(p.Text(), err)
 	}
-	if err = e.Apply(t.Context(), p); (err != nil) != (silent > steadyTime) {
+	if err = e.Apply(t.Context(), p); (err != nil) != (silent > limits.Steady) {
 		t.Error(err)
 	}
 	if waited != (silent > 0) {

@@ -11,6 +11,7 @@ import (
 
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/plain"
 	"quorate.dev/quorate/internal/util/seconds"
@@ -91,7 +92,7 @@ func (r *running) collect(ctx context.Context) {
 	if !can || r.applied().IsZero() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, explainTime)
+	ctx, cancel := limits.With(ctx, limits.Explain)
 	defer cancel()
 	ev := s.Evidence(host.WithProgress(ctx, r.env.Progress), r.env, r.begun)
 	ev.Lines = lists.Map(ev.Lines, plain.Line)
@@ -130,10 +131,11 @@ func (r *running) giveUp(words, fields string) error {
 	if ev.Stuck != nil {
 		return finalError{withEvidence(ev.Stuck)}
 	}
-	if time.Since(r.wait.applied) <= stepTime || time.Since(r.wait.advanced) <= stepTime {
+	limit := limits.Stretch(limits.Step)
+	if time.Since(r.wait.applied) <= limit || time.Since(r.wait.advanced) <= limit {
 		return nil
 	}
-	err := fmt.Errorf("timed out after %s waiting for it to take effect: %s", seconds.Seconds(stepTime), cmp.Or(words, fields))
+	err := fmt.Errorf("timed out after %s waiting for it to take effect: %s (%s)", seconds.Seconds(limit), cmp.Or(words, fields), limits.Hint)
 	if _, more := r.step.(diagnoser); !more {
 		err = withEvidence(err)
 	}
@@ -160,8 +162,8 @@ func (e *Engine) do(ctx context.Context, r *running) error {
 		}
 		r.waits.Store(true)
 		r.wait.set(notYet(early))
-		if pause(ctx, pollEvery) != nil || time.Since(since) > r.limit {
-			return fmt.Errorf("could not be completed within %s: %w", seconds.Seconds(r.limit), early)
+		if pause(ctx, pollEvery) != nil || time.Since(since) > limits.Stretch(r.limit) {
+			return fmt.Errorf("could not be completed within %s: %w (%s)", seconds.Seconds(limits.Stretch(r.limit)), early, limits.Hint)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // stalling is a step whose effect never appears.
@@ -75,11 +76,11 @@ func TestUploadOutlastsTheStepLimit(t *testing.T) {
 		upload := stalling{do: func(ctx context.Context) error {
 			for range 60 {
 				time.Sleep(time.Minute)
-				host.Progressed(ctx)
+				limits.Progressed(ctx)
 			}
 			return ctx.Err()
 		}}
-		if err := new(Engine).do(t.Context(), &running{step: upload, limit: stepTime}); err != nil {
+		if err := new(Engine).do(t.Context(), &running{step: upload, limit: limits.Step}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -125,7 +126,7 @@ func TestWaitFollowsProgress(t *testing.T) {
 				}
 			}
 			err := e.Apply(t.Context(), plan.Plan{})
-			if late := failedAfter - c.lasts - stepTime; err == nil || late < 0 || late > 5*time.Second || events != c.events {
+			if late := failedAfter - c.lasts - limits.Step; err == nil || late < 0 || late > 5*time.Second || events != c.events {
 				t.Errorf("%s: failed after %s, progress events: %t; %v", name, failedAfter, events, err)
 			}
 		})

@@ -41,6 +41,7 @@ type work struct {
 	rejected  rejections
 	lastKnown lastKnown
 	steady    steady
+	link      link
 	leases    leases
 	waits     bool // the wait for late components has been announced
 	starts    int  // how often the end of the run was put off for a service that was starting
@@ -114,6 +115,11 @@ const (
 
 // takeIn updates the run's state from an observation, and fills in the observation with what the run already knows.
 func (w *work) takeIn(ctx context.Context, ob *observe.Observation) (*observe.Observation, error) {
+	ob, err := w.awaitLink(ctx, ob)
+	if err != nil {
+		return nil, err
+	}
+
 	w.identify(ob)
 	if ob.Recovering() || voterJoins(ob.Have) { // both interrupt quorum on purpose
 		clear(w.steady)
@@ -122,7 +128,7 @@ func (w *work) takeIn(ctx context.Context, ob *observe.Observation) (*observe.Ob
 	if w.seen != nil {
 		w.seen(ob)
 	}
-	ob, err := w.settle(ctx, ob)
+	ob, err = w.settle(ctx, ob)
 	if err == nil {
 		w.gaveUp.leaveOut(&ob.Have)
 		ob.Have.Writes.Rejected = w.rejected.steps

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // Attack: a binary is modified on a host, to pass for the one that was installed.
@@ -25,7 +26,7 @@ func TestChangedBinary(t *testing.T) {
 		h := hosttest.New("cp1")
 		h.Handle(observetest.Answers("links", link+" /opt/runc@1\n", "programs", is+" "+link+"\n",
 			"stored", link+"\n/var/store/sha256/"+sum+"/runc\n"), "sh")
-		f := inspect.Probe(t.Context(), h, &goal.Goal{Layout: at}, "cp1", inspect.Timeout)
+		f := inspect.Probe(t.Context(), h, &goal.Goal{Layout: at}, "cp1", limits.Probe)
 		if f.Err != nil {
 			t.Fatal(f.Err)
 		}
@@ -79,7 +80,7 @@ func TestUnknownIsNotAbsent(t *testing.T) {
 	see := func(parts ...string) inspect.Facts {
 		h := hosttest.New("cp1")
 		h.Handle(observetest.Answers(parts...), "sh")
-		return inspect.Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", inspect.Timeout)
+		return inspect.Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", limits.Probe)
 	}
 	f := see("unasked", "Failed to connect to bus\nit failed\n")
 	if f.Err == nil || !strings.Contains(f.Err.Error(), "systemd does not respond: Failed to connect to bus") {

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -55,7 +56,7 @@ func TestNamesForgeNoFacts(t *testing.T) {
 	}
 	ss := "case $* in *l*) printf 'LISTEN 0 5 0.0.0.0:9 0.0.0.0:* users:((\"" + `\n@@ lost\nyes\n$quorate_mark lost\nyes\n` +
 		"\",pid=1,fd=3))\\n' ;; esac\n"
-	f := inspect.Probe(t.Context(), here(t, map[string]string{"ss": ss, "systemctl": ""}), &goal.Goal{Layout: at}, "cp1", inspect.Timeout)
+	f := inspect.Probe(t.Context(), here(t, map[string]string{"ss": ss, "systemctl": ""}), &goal.Goal{Layout: at}, "cp1", limits.Probe)
 	if f.Err != nil {
 		t.Fatal(f.Err)
 	}
@@ -74,7 +75,7 @@ func TestEtcdThatRunsIsNotLost(t *testing.T) {
 	for active, want := range map[string]bool{"active": false, "failed": true, "activating": true} {
 		h := hosttest.New("cp1")
 		h.Handle(observetest.Answers(lost, "yes\n", "data", "yes\n", "uptime", "1000.0 1000.0", "units", units(active)), "sh")
-		f := inspect.Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", inspect.Timeout)
+		f := inspect.Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", limits.Probe)
 		if f.Err != nil || f.EtcdDataLost != want {
 			t.Errorf("%s (%+v): lost %t, %v", active, f.Services[model.Etcd], f.EtcdDataLost, f.Err)
 		}
@@ -93,7 +94,7 @@ func TestDoubledFactIsAnError(t *testing.T) {
 	} {
 		h := hosttest.New("cp1")
 		h.Handle(say, "sh")
-		f := inspect.Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", inspect.Timeout)
+		f := inspect.Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", limits.Probe)
 		var bad *host.ReplyError
 		if !errors.As(f.Err, &bad) || !strings.Contains(f.Err.Error(), "cp1: probe: ") || f.Kernel != "" {
 			t.Errorf("%s: %v, %q", name, f.Err, f.Kernel)

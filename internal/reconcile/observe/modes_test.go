@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // A file with a wider mode or the wrong owner is not as desired, even if its content is. A stricter mode is fine.
@@ -35,7 +36,7 @@ func TestOpenFiles(t *testing.T) {
 		h := hosttest.New("cp1")
 		h.Handle(observetest.Answers("sums", sums, "modes", modes,
 			"units", "Id="+s.Name+".service\nLoadState=loaded\nUnitFileState=enabled\n"), "sh")
-		f := inspect.Probe(t.Context(), h, &goal.Goal{Layout: at}, "cp1", inspect.Timeout)
+		f := inspect.Probe(t.Context(), h, &goal.Goal{Layout: at}, "cp1", limits.Probe)
 		if f.Err != nil {
 			t.Fatal(f.Err)
 		}

@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -42,7 +43,7 @@ func TestCertificateReadOnce(t *testing.T) {
 		h.Handle(observetest.Answers("units", "Id=kubelet.service\nLoadState=loaded\nActiveState=active\nSubState=running\nMainPID=7\n"+
 			"ActiveEnterTimestampMonotonic=400000000\n", "uptime", "4000 1", "clock", fmt.Sprint(now.Unix(), ".5"),
 			"ctimes", fmt.Sprintf("%d %s\n", changed.Unix(), cert.Path)), "sh")
-		f := inspect.Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", inspect.Timeout)
+		f := inspect.Probe(t.Context(), h, &goal.Goal{Layout: layout.Systemd()}, "cp1", limits.Probe)
 		if f.Err != nil {
 			t.Fatal(f.Err)
 		}

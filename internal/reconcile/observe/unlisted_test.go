@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -105,7 +106,7 @@ func TestOneFileForTwo(t *testing.T) {
 	at.PKI.SAPub = cert
 	g := &goal.Goal{Layout: at, Hosts: map[model.HostID]*goal.Host{"cp1": {Certs: []pki.Cert{{Path: cert, KeyPath: cert + "-key"}}}}}
 	testenv.WriteFile(t, cert+"-key", "key\n", 0o600)
-	f := inspect.Probe(t.Context(), here(t, map[string]string{"systemctl": ""}), g, "cp1", inspect.Timeout)
+	f := inspect.Probe(t.Context(), here(t, map[string]string{"systemctl": ""}), g, "cp1", limits.Probe)
 	if f.Err != nil || !strings.Contains(string(f.Files[cert]), "BEGIN CERTIFICATE") {
 		t.Errorf("%v, %q", f.Err, f.Files[cert])
 	}

@@ -8,13 +8,13 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/node/transfer"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -104,7 +104,7 @@ func (e Env) WithDepot() Env {
 // findSources asks up to two hosts with installed binaries which of the files they have, so that the step's host can copy them from there.
 func (e Env) findSources(ctx context.Context, lacks []transfer.File) {
 	lacks = slices.DeleteFunc(slices.Clone(lacks), e.Depot.Held)
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := limits.With(ctx, 2*limits.Query)
 	defer cancel()
 	queried := 0
 	for _, id := range e.Have.Critical() {

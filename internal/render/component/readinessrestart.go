@@ -2,11 +2,13 @@ package component
 
 import (
 	_ "embed"
+	"strconv"
 	"strings"
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/node/service"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // These scripts keep new connections away from an adopted API server while it restarts, so that load balancers that do not
@@ -19,7 +21,8 @@ var gateText string
 // gateScript completes gateunit.sh or gatepod.sh.
 func gateScript(at layout.Layout, text string) string {
 	parts := strings.NewReplacer("@TABLE@", refusal, "@WHERE@", service.Where(at), "@READYZ@", readyz(at)[0].URL,
-		"@CURL@", "curl -qgskf --noproxy '*' -m 2 -o /dev/null", "@CLIENT@", "--cert $AT_API_CLIENT_CERT --key $AT_API_CLIENT_KEY")
+		"@CURL@", "curl -qgskf --noproxy '*' -m 2 -o /dev/null", "@CLIENT@", "--cert $AT_API_CLIENT_CERT --key $AT_API_CLIENT_KEY",
+		"@SECONDS@", strconv.Itoa(int(limits.Stretch(limits.Gate).Seconds())))
 	return at.Script(host.OldHost + "IPTABLES='" + service.Iptables + "'\n" + parts.Replace(gateText+text))
 }
 
@@ -27,7 +30,7 @@ func gateScript(at layout.Layout, text string) string {
 var gateUnitText string
 
 // RestartGated returns a script that restarts an adopted API server's unit. New connections are refused until the server is ready again,
-// for at most a minute.
+// for at most limits.Gate.
 func RestartGated(at layout.Layout) string {
 	return gateScript(at, service.RetryWithOpenSSL+gateUnitText)
 }
@@ -36,7 +39,7 @@ func RestartGated(at layout.Layout) string {
 var gatePodText string
 
 // GatePod returns a script to run just before an adopted API server stops, or its manifest changes. New connections are refused until
-// another server process is ready, for at most a minute. They are admitted again even if the caller disconnects.
+// another server process is ready, for at most limits.Gate. They are admitted again even if the caller disconnects.
 func GatePod(at layout.Layout) string {
 	return gateScript(at, gatePodText)
 }

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -30,7 +30,7 @@ type Members []Member
 
 // Poll returns a copy in which the status of each member is current.
 func (all Members) Poll(ctx context.Context) Members {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := limits.With(ctx, limits.Query)
 	defer cancel()
 	all = slices.Clone(all)
 	host.Each(all, func(i int, m Member) {
@@ -44,8 +44,6 @@ func (all Members) Poll(ctx context.Context) Members {
 	})
 	return all
 }
-
-const callTimeout = 5 * time.Second
 
 // Lag returns how many entries m has yet to apply, compared with the member that is furthest ahead.
 func (all Members) Lag(m Member) (n int64) {

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/client/etcd/drain"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/util/disk"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/seconds"
 	"quorate.dev/quorate/internal/util/wait"
@@ -115,7 +116,7 @@ func (j Job) stepDown(ctx context.Context, m Member, others []Member) (err error
 // settled retries a check until it passes or times out.
 func settled(ctx context.Context, check func(context.Context) error) error {
 	return wait.Until(ctx, settleTimeout, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		ctx, cancel := limits.With(ctx, limits.Query)
 		defer cancel()
 		return check(ctx)
 	})

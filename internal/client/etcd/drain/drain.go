@@ -17,6 +17,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/wait"
 )
 
@@ -104,7 +105,7 @@ func Await(ctx context.Context, member string, all []Balancer, say func(string, 
 
 // Sessions returns the number of connections to a member. It fails if the load balancer does not route to that member.
 func (b Balancer) Sessions(ctx context.Context, member string) (int, error) {
-	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+	ctx, cancel := limits.With(ctx, drainTimeout)
 	defer cancel()
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: b.Dial}}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet,

@@ -10,15 +10,13 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/limits"
 )
-
-const copyTime = 15 * time.Minute
 
 // onDisk reads a copy of the database of the host's own etcd member. The copy contains the cluster's Secrets, so it is unlinked before
 // anything is written to it, and disappears however this process exits.
@@ -36,7 +34,7 @@ func (s Source) onDisk(ctx context.Context, prefixes []string) (content, error) 
 		defer os.Remove(f.Name())
 	}
 	defer f.Close()
-	ctx, cancel := context.WithTimeout(ctx, copyTime)
+	ctx, cancel := limits.Idle(ctx, limits.CopyStep)
 	defer cancel()
 	if err := host.Download(ctx, s.Host, db, f); err != nil {
 		return content{}, err

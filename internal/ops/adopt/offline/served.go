@@ -15,14 +15,11 @@ import (
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // A member without a leader accepts connections but does not respond, so the first timeout is short. A member that does respond may have
 // many nodes to send.
-const (
-	answerTime = 5 * time.Second
-	readTime   = time.Minute
-)
 
 // served queries the members in the API server's --etcd-servers. Members keep working after their certificates have expired, for as long
 // as their peer connections stay open.
@@ -49,14 +46,14 @@ func (s Source) served(ctx context.Context, prefixes []string) (content, error) 
 }
 
 func (s Source) ask(ctx context.Context, config *tls.Config, at string, prefixes []string) (content, error) {
-	ctx, cancel := context.WithTimeout(ctx, readTime)
+	ctx, cancel := limits.With(ctx, limits.Search)
 	defer cancel()
 	client, err := etcd.Connect(ctx, s.Host, config, at)
 	if err != nil {
 		return content{}, err
 	}
 	defer client.Close()
-	soon, cancel := context.WithTimeout(ctx, answerTime)
+	soon, cancel := limits.With(ctx, limits.Query)
 	defer cancel()
 	c := content{from: "etcd at " + at, values: map[string][]byte{}}
 	if c.members, err = client.MembersLocal(soon); err != nil {

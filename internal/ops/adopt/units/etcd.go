@@ -8,6 +8,7 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/adopt/ownetcd"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -41,7 +42,7 @@ func (h Host) etcdUnits() []string { return unitNames(lists.Where(h.Services, is
 
 // askEtcdVersion runs the etcd binary of an old cluster as its owner. If no seed reports a version, upgrades leave etcd alone.
 func (c *Cluster) askEtcdVersion(ctx context.Context, seeds []host.Host) {
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	ctx, cancel := limits.With(ctx, limits.Inspect)
 	defer cancel()
 	for i, h := range seeds {
 		s, found := c.Hosts[i].Service("etcd")

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -24,7 +25,7 @@ const (
 
 // readEtcdConfigs reads the --config-file of each etcd, unless it came with the files of the unit.
 func (h *Host) readEtcdConfigs(ctx context.Context, from host.Host) {
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	ctx, cancel := limits.With(ctx, limits.Inspect)
 	defer cancel()
 
 	for i, s := range h.Services {

@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/adopt/offline"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // Expired reports whether any certificate that a component uses has expired.
@@ -56,7 +57,7 @@ func (c *Cluster) fromEtcd(ctx context.Context, h host.Host, seen Host, caKey []
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	ctx, cancel := limits.With(ctx, limits.Inspect)
 	defer cancel()
 	server, _ := seen.Service("kube-apiserver")
 	output, err := host.Output(ctx, h, host.Script{What: "query the kube-apiserver version", Text: `"$1" --version`,

@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki/kubeconfig"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -194,7 +195,7 @@ func nodesOf(ctx context.Context, h host.Host, seen Host) (nodes []kubeapi.NodeS
 	if file == "" {
 		return nil, "", errNoCredentials
 	}
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	ctx, cancel := limits.With(ctx, limits.Inspect)
 	defer cancel()
 	ca, cert, key, err := kubeconfig.Credentials(ctx, h, file)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -23,7 +24,7 @@ func (h Host) findFrontProxyCA(ctx context.Context, from host.Host) (layout.Pair
 		return layout.Pair{}, nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	ctx, cancel := limits.With(ctx, limits.Inspect)
 	defer cancel()
 	private, err := from.ReadFile(ctx, key.Path)
 	if _, matches := pki.KeyOf(private, [][]byte{ca.text}); !matches {

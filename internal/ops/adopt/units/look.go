@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/inventory"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 //go:embed units.sh
@@ -27,9 +28,6 @@ var unitsScript string
 
 //go:embed files.sh
 var filesScript string
-
-// queryTimeout is the time limit for one query to a host.
-const queryTimeout = 30 * time.Second
 
 // Host is what was observed on one host. Problem is set if the host could not be inspected.
 type Host struct {
@@ -137,7 +135,7 @@ func (h Host) flag(component, name string) string {
 // Inspect inspects one host. Errors are reported in the Problem fields of the result.
 func Inspect(ctx context.Context, h host.Host) Host {
 	ask := func(what, text string) (host.Reply, error) {
-		ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+		ctx, cancel := limits.With(ctx, limits.Inspect)
 		defer cancel()
 		return host.Query(ctx, h, host.Script{What: what, Text: text, Secret: true})
 	}

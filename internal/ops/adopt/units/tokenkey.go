@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // signingKey returns the path of the key that signs service account tokens. In old clusters, only the controller manager has it.
@@ -23,7 +24,7 @@ func (h Host) findPublicKey(ctx context.Context, from host.Host) (string, error)
 	if len(files) < 2 || h.signingKey() == "" {
 		return cmp.Or(api.Flag("service-account-key-file"), api.Flag("tls-private-key-file")), nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	ctx, cancel := limits.With(ctx, limits.Inspect)
 	defer cancel()
 	private, err := from.ReadFile(ctx, h.signingKey())
 	if err != nil {

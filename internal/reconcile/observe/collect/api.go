@@ -10,7 +10,6 @@ import (
 	"net"
 	"strings"
 	"sync"
-	"time"
 
 	"sigs.k8s.io/yaml"
 
@@ -25,10 +24,9 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/render/kubeadm"
+	"quorate.dev/quorate/internal/util/limits"
+	"quorate.dev/quorate/internal/util/lists"
 )
-
-// queryTimeout is the timeout for the queries to one etcd member or API server. Another one can be tried instead.
-const queryTimeout = 5 * time.Second
 
 func (o *Observer) queryAPI(ctx context.Context, ob *observe.Observation, shared *pki.Shared) observe.APIView {
 	v := observe.APIView{Err: ob.Nobody("API server", func(h *goal.Host) bool { return h.Node.ControlPlane }),
@@ -36,14 +34,12 @@ func (o *Observer) queryAPI(ctx context.Context, ob *observe.Observation, shared
 	if shared == nil {
 		return v
 	}
-	ctx, cancel := context.WithTimeout(ctx, 12*time.Second)
+	serving := lists.Where(ob.IDs(), func(id model.HostID) bool { return ob.Facts[id].Err == nil && ob.Facts[id].Readyz && !ob.Pending[id] })
+	ctx, cancel := limits.With(ctx, limits.Queries+2*slownessOf(ob, serving...))
 	defer cancel()
-	for _, id := range ob.IDs() {
-		if f := ob.Facts[id]; f.Err != nil || !f.Readyz || ob.Pending[id] {
-			continue
-		}
+	for _, id := range serving {
 		err := func() error {
-			limited, cancel := context.WithTimeout(ctx, queryTimeout)
+			limited, cancel := limits.With(ctx, limits.Query+slownessOf(ob, id))
 			defer cancel()
 			c, err := o.API(limited, o.Hosts[id], shared)
 			if err != nil {
@@ -58,7 +54,7 @@ func (o *Observer) queryAPI(ctx context.Context, ob *observe.Observation, shared
 			v.Err = nil
 			return v
 		}
-		v.Err = fmt.Errorf("query the API server on %s: %w", id, err)
+		v.Err = fmt.Errorf("query the API server on %s: %w", id, limits.WithHint(err))
 	}
 	return v
 }

@@ -17,12 +17,13 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // queryUnlisted queries the status of members on hosts that quorate does not log in to, through a host whose own member responds. They
 // count toward quorum like any other.
 func (o *Observer) queryUnlisted(ctx context.Context, v *observe.EtcdView, ob *observe.Observation, through host.Host, shared *pki.Shared) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := limits.With(ctx, limits.Hurried+slownessOf(ob, model.HostID(through.Name())))
 	defer cancel()
 	var mu sync.Mutex
 	var ids []model.HostID
@@ -70,9 +71,14 @@ func (o *Observer) queryEtcd(ctx context.Context, ob *observe.Observation, share
 		v.Err = errors.New("etcd cannot be queried because no reachable control plane node has the etcd CA")
 		return v
 	}
-	ctx, cancel := context.WithTimeout(ctx, 12*time.Second)
+	slowness := slownessOf(ob, query...)
+	ctx, cancel := limits.With(ctx, limits.Queries+2*slowness)
 	defer cancel()
-	o.statuses(ctx, &v, query, shared, hurry)
+	limit := limits.Query
+	if hurry { // a member that has just started can accept connections for up to 7 s before it serves them
+		limit = limits.Hurried
+	}
+	o.statuses(ctx, &v, query, shared, limit+slowness)
 	// Prefer members that have quorum, and among them those that returned a status. An old learner passes the health check too.
 	rank := func(id model.HostID) int {
 		st, serves := v.Status[id]
@@ -90,11 +96,11 @@ func (o *Observer) queryEtcd(ctx context.Context, ob *observe.Observation, share
 		if agreed {
 			list = c.Members
 		}
-		one, cancel := context.WithTimeout(ctx, queryTimeout)
+		one, cancel := limits.With(ctx, limits.Query+slowness)
 		members, err := list(one)
 		cancel()
 		if err != nil {
-			v.Err = fmt.Errorf("list etcd members through %s: %w", id, err)
+			v.Err = fmt.Errorf("list etcd members through %s: %w", id, limits.WithHint(err))
 			continue
 		}
 		v.Err, v.Agreed = nil, agreed
@@ -108,14 +114,22 @@ func (o *Observer) queryEtcd(ctx context.Context, ob *observe.Observation, share
 	return v
 }
 
-// statuses queries each member's status, and records a conflict if their cluster IDs differ. A member that has just started can accept
-// connections for up to 7 s before it serves them, if its first message to its peers was lost, so hurry shortens the timeout.
-func (o *Observer) statuses(ctx context.Context, v *observe.EtcdView, query []model.HostID, shared *pki.Shared, hurry bool) {
-	limit := queryTimeout
-	if hurry {
-		limit = time.Second
+// quickProbe is how long a probe may take without showing that its host is slow or far away.
+const quickProbe = 500 * time.Millisecond
+
+// slownessOf returns the extra time for queries through some hosts, going by how long their probes have taken.
+func slownessOf(ob *observe.Observation, ids ...model.HostID) (extra time.Duration) {
+	for _, id := range ids {
+		if f := ob.Facts[id]; f.Err == nil {
+			extra = max(extra, f.Took-quickProbe)
+		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	return extra
+}
+
+// statuses queries each member's status, and records a conflict if their cluster IDs differ.
+func (o *Observer) statuses(ctx context.Context, v *observe.EtcdView, query []model.HostID, shared *pki.Shared, limit time.Duration) {
+	ctx, cancel := limits.With(ctx, limit)
 	defer cancel()
 	var mu sync.Mutex
 	host.Each(query, func(_ int, id model.HostID) {

@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // firstTries is how many connections each host makes in the first observation, so that the load balancer picks several backends.
@@ -101,7 +102,7 @@ func verdict(tries []observe.Tried) (t observe.Tried) {
 
 // tryAt connects to an address, and verifies that it serves this cluster's certificate for the endpoint's name.
 func tryAt(ctx context.Context, h host.Host, g *goal.Goal, roots *x509.CertPool, to string) observe.Tried {
-	ctx, cancel := context.WithTimeout(ctx, triedFor)
+	ctx, cancel := limits.With(ctx, triedFor)
 	defer cancel()
 	conn, err := h.Dial(ctx, "tcp", to)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // workloadsMaxAge is how long a search of all workloads is reused: a run observes every second or so, and the lists can be large.
@@ -21,7 +22,7 @@ func (o *Observer) workloads(ctx context.Context, c *kubeapi.Client, aboutToChan
 	if fresh {
 		return last
 	}
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	ctx, cancel := limits.With(ctx, limits.Query)
 	defer cancel()
 	var wg sync.WaitGroup
 	wg.Go(func() { last.Fixed, last.Etcd, last.Err = c.FixedServers(ctx) })

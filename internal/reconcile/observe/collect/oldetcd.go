@@ -3,7 +3,6 @@ package collect
 import (
 	"context"
 	"slices"
-	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/release"
@@ -12,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -29,7 +29,7 @@ func (o *Observer) recheckOldEtcd(ctx context.Context, ob *observe.Observation, 
 		return f.Err == nil && f.Up(model.Etcd) && !f.EtcdLocal && !f.EtcdHealth && !f.Superseded && !ob.Pending[id]
 	})
 	facts := lists.Map(ids, func(id model.HostID) inspect.Facts { return ob.Facts[id] })
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	ctx, cancel := limits.With(ctx, limits.ServiceRequest)
 	defer cancel()
 	host.Each(ids, func(i int, id model.HostID) {
 		c, err := o.Etcd(ctx, o.Hosts[id], shared)

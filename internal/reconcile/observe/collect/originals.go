@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -97,7 +98,7 @@ func oldSource(ctx context.Context, h host.Runner, ob *observe.Observation, m mo
 			peers = append(peers, n.Address)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	ctx, cancel := limits.With(ctx, limits.Query)
 	defer cancel()
 	routes, err := host.Output(ctx, h, host.Script{What: "ip route get", Text: routesScript, Args: peers})
 	if err != nil {
@@ -139,7 +140,7 @@ func HostAt(ctx context.Context, through host.Host, ob *observe.Observation, key
 
 // responsive checks that a host is fast enough for a timeout to say something about the address that it connects to.
 func responsive(ctx context.Context, h host.Runner) error {
-	ctx, cancel := context.WithTimeout(ctx, identifyTime*3/4)
+	ctx, cancel := limits.With(ctx, identifyTime*3/4)
 	defer cancel()
 	_, err := h.Run(ctx, host.Cmd{Args: []string{"true"}})
 	return err
@@ -148,7 +149,7 @@ func responsive(ctx context.Context, h host.Runner) error {
 // presented returns the certificate of a TLS server. It returns nil if the host gets no connection, or the server has no certificate.
 // It aborts the handshake, so nothing is sent to the server.
 func presented(ctx context.Context, through host.Dialer, address string) (cert *x509.Certificate, err error) {
-	ctx, cancel := context.WithTimeout(ctx, identifyTime)
+	ctx, cancel := limits.With(ctx, identifyTime)
 	defer cancel()
 	conn, err := through.Dial(ctx, "tcp", address)
 	if _, tried := errors.AsType[*net.OpError](err); tried && !errors.Is(err, host.ErrUnreachable) {

@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // patience is how long a partial observation waits, so that one unresponsive host does not delay the others. A late response is used in
@@ -76,7 +77,7 @@ func (o *Observer) probe(ctx context.Context, probeGoal *goal.Goal, ids []model.
 		}
 		done = time.After(wait.all)
 	}
-	if first && done == nil && o.Waits != nil && !await(fresh, time.After(ReportSlowAfter)) {
+	if first && done == nil && o.Waits != nil && isSlow(ctx, fresh) {
 		if late, most := o.pendingProbes(); len(late) > 0 {
 			o.Waits(late, most)
 		}
@@ -84,11 +85,25 @@ func (o *Observer) probe(ctx context.Context, probeGoal *goal.Goal, ids []model.
 	await(fresh, done)
 }
 
+// isSlow reports whether some probes take longer than ReportSlowAfter, not counting the time for prompts.
+func isSlow(ctx context.Context, ends []chan struct{}) bool {
+	for begun := limits.Now(); ctx.Err() == nil; {
+		left := ReportSlowAfter - limits.Since(begun)
+		if left <= 0 {
+			return true
+		}
+		if await(ends, time.After(max(left, 10*time.Millisecond))) {
+			break
+		}
+	}
+	return false
+}
+
 // usual returns how long a control plane host may take before it is late, based on its last response time. etcd and the API server on a
 // late host are not queried, so with a fixed limit a slow machine would never be seen serving. The caller must hold the mutex.
 func (o *Observer) usual(id model.HostID) time.Duration {
 	if f := o.facts[id]; f.Err == nil && !o.harmless(id) {
-		return min(2*f.Took, inspect.Timeout)
+		return min(2*f.Took, limits.Stretch(limits.SlowProbe))
 	}
 	return 0
 }
@@ -109,7 +124,7 @@ func await(ends []chan struct{}, done <-chan time.Time) bool {
 func (o *Observer) pendingProbes() ([]model.HostID, time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return slices.Sorted(maps.Keys(o.probing)), inspect.Limit(o.slowest)
+	return slices.Sorted(maps.Keys(o.probing)), limits.Stretch(inspect.Limit(o.slowest))
 }
 
 // harmless reports whether losing a host cannot affect etcd or an API server: it is a worker, was previously observed to have neither,
@@ -157,21 +172,25 @@ func (o *Observer) startProbe(ctx context.Context, probeGoal *goal.Goal, id mode
 	return end
 }
 
-// unlessOthersAreFaster cancels a probe after inspect.Timeout if control plane nodes have responded by then, and were fast.
+// unlessOthersAreFaster cancels a probe that has made no progress for limits.Probe, if control plane nodes have responded by then, and
+// were fast.
 func (o *Observer) unlessOthersAreFaster(ctx context.Context, probe func(context.Context) inspect.Facts) inspect.Facts {
 	own, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	defer time.AfterFunc(inspect.Timeout, func() {
+	stalled, cancel := limits.Idle(ctx, limits.Probe)
+	defer cancel()
+	defer context.AfterFunc(stalled, func() {
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		if inspect.Limit(o.slowest) == inspect.Timeout {
+		if inspect.Limit(o.slowest) == limits.Probe {
 			giveUp()
 		}
-	}).Stop()
-	f := probe(own)
+	})()
+
+	f := probe(limits.OnProgress(own, func() { limits.Progressed(stalled) }))
 	if f.Err != nil && own.Err() != nil && ctx.Err() == nil {
 		sudo := errors.Is(f.Err, host.ErrSlowSudo)
-		f.Err = fmt.Errorf("no response within %s: %w", inspect.Timeout, context.DeadlineExceeded)
+		f.Err = fmt.Errorf("no response within %s: %w", limits.Stretch(limits.Probe), limits.WithHint(context.DeadlineExceeded))
 		if sudo {
 			f.Err = fmt.Errorf("%w; %w", f.Err, host.ErrSlowSudo)
 		}

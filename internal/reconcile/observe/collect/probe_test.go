@@ -20,6 +20,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // observer returns an Observer of three hosts, where cp3 uses the given handler.
@@ -194,7 +195,7 @@ func TestWaits(t *testing.T) {
 				t.Fatalf("%v: cp1 is %v, cp3 is %v", err, ob.Have.Hosts["cp1"].Reached, ob.Have.Hosts["cp3"].Reached)
 			}
 		}
-		if took := time.Since(begun); took != inspect.Timeout || !slices.Equal(told, []string{"[cp3] 20s"}) {
+		if took := time.Since(begun); took != limits.Probe || !slices.Equal(told, []string{"[cp3] 20s"}) {
 			t.Errorf("after %s: %q", took, told)
 		}
 		cancel()

@@ -12,6 +12,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // Slow control plane nodes raise the probe's timeout, and workers do not affect it.
@@ -23,12 +24,12 @@ func TestProbeLimit(t *testing.T) {
 		facts inspect.Facts
 		want  time.Duration
 	}{
-		{"cp1", inspect.Facts{Took: time.Second}, inspect.Timeout},
-		{"w1", inspect.Facts{Took: 19 * time.Second}, inspect.Timeout},
-		{"cp1", inspect.Facts{Took: 20 * time.Second, Err: errors.New("no answer")}, inspect.Timeout},
+		{"cp1", inspect.Facts{Took: time.Second}, limits.Probe},
+		{"w1", inspect.Facts{Took: 19 * time.Second}, limits.Probe},
+		{"cp1", inspect.Facts{Took: 20 * time.Second, Err: errors.New("no answer")}, limits.Probe},
 		{"cp1", inspect.Facts{Took: 5 * time.Second}, 40 * time.Second},
 		{"cp1", inspect.Facts{Took: time.Second}, 40 * time.Second},
-		{"cp1", inspect.Facts{Took: 15 * time.Second}, inspect.MostTime},
+		{"cp1", inspect.Facts{Took: 15 * time.Second}, limits.SlowProbe},
 	} {
 		o.note(c.id, c.facts)
 		if got := inspect.Limit(o.slowest); got != c.want {
@@ -39,7 +40,7 @@ func TestProbeLimit(t *testing.T) {
 
 // A slow control plane node is waited for, unless another one is fast.
 func TestSlowFirstObservation(t *testing.T) {
-	for quick, want := range map[bool]time.Duration{false: 45 * time.Second, true: inspect.Timeout} {
+	for quick, want := range map[bool]time.Duration{false: 45 * time.Second, true: limits.Probe} {
 		synctest.Test(t, func(t *testing.T) {
 			o := &Observer{facts: map[model.HostID]inspect.Facts{}, File: &spec.Cluster{}}
 			o.File.Spec.Hosts = []spec.Host{{Name: "cp2", Roles: []string{spec.RoleControlPlane}}}

@@ -13,8 +13,8 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
-	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/render/clone"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -57,7 +57,7 @@ func (o *Observer) search(ctx context.Context, ob *observe.Observation, id model
 	if ob.Pending[id] {
 		return observe.Search{Failed: "it has not responded in time"}
 	}
-	ctx, cancel := context.WithTimeout(ctx, inspect.Timeout)
+	ctx, cancel := limits.With(ctx, limits.Probe)
 	defer cancel()
 	var previous []string
 	for _, m := range slices.Concat(moves.All, moves.Waiting) {

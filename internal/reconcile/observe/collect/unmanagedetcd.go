@@ -10,6 +10,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -20,7 +21,7 @@ func (o *Observer) queryUnmanagedEtcd(ctx context.Context, out *observe.Observat
 		f, seen := out.Facts[id]
 		return seen && f.Err == nil && o.Hosts[id] != nil
 	})
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	ctx, cancel := limits.With(ctx, limits.Query)
 	defer cancel()
 	var mu sync.Mutex
 	host.Each(ids, func(_ int, id model.HostID) {

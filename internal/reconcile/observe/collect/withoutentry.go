@@ -18,6 +18,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 //go:embed past.sh
@@ -61,7 +62,7 @@ func tryWithoutEntry(ctx context.Context, o *observe.Observation, h host.Host, i
 	_, port, _ := net.SplitHostPort(g.File.Spec.ControlPlaneEndpoint)
 	var first observe.Tried
 	for i, a := range at { // in order, as clients do
-		one, cancel := context.WithTimeout(ctx, triedFor/time.Duration(len(at)))
+		one, cancel := limits.With(ctx, triedFor/time.Duration(len(at)))
 		t := tryAt(one, h, g, roots, net.JoinHostPort(a.String(), port))
 		cancel()
 		if i == 0 || t.Answers {
@@ -76,7 +77,7 @@ func tryWithoutEntry(ctx context.Context, o *observe.Observation, h host.Host, i
 
 // resolveWithoutEntry resolves the endpoint's name on a host, using the hosts file that it will have after the change.
 func resolveWithoutEntry(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID) (at []netip.Addr, err error) {
-	ctx, cancel := context.WithTimeout(ctx, triedFor)
+	ctx, cancel := limits.With(ctx, triedFor)
 	defer cancel()
 	old, err := h.ReadFile(ctx, goal.HostsPath)
 	if err != nil {

@@ -23,6 +23,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/render/component"
 	"quorate.dev/quorate/internal/render/kubeletconfig"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -59,20 +60,16 @@ func render(at layout.Layout) string {
 	return at.Script("probe() {\n" + text + "\n}\noutput=$(probe)\nprintf '%s\\n' \"$output\"\n")
 }
 
-const (
-	// Timeout is the time limit for probing one host. A host that takes longer is unknown, which counts as down.
-	Timeout = 20 * time.Second
-	// MostTime is the upper limit when control plane nodes are slow: each host gets probeFactor times the slowest one's response time.
-	MostTime    = time.Minute
-	probeFactor = 8
-)
+// probeFactor times the slowest control plane node's response time is how long any host may make no progress.
+const probeFactor = 8
 
-// Limit returns the timeout for a probe, given the slowest response time so far. Until a host has responded, it is MostTime.
+// Limit returns how long a probe may make no progress, given the slowest response time so far, or zero if no host has responded. A host
+// that exceeds it is unknown, which counts as down.
 func Limit(slowest time.Duration) time.Duration {
 	if slowest == 0 {
-		return MostTime
+		return limits.SlowProbe
 	}
-	return min(max(Timeout, probeFactor*slowest), MostTime)
+	return min(max(limits.Probe, probeFactor*slowest), limits.SlowProbe)
 }
 
 type noCache struct{}
@@ -82,25 +79,25 @@ func WithoutCache(ctx context.Context) context.Context {
 	return context.WithValue(ctx, noCache{}, true)
 }
 
-// Probe inspects one host in a single round trip, within the given time limit.
+// Probe inspects one host in a single round trip. It gives up once the script has made no progress for the length of the limit.
 func Probe(ctx context.Context, h host.Host, g *goal.Goal, id model.HostID, limit time.Duration) Facts {
 	if h := g.Host(id); h.Origin == model.Elsewhere {
 		return unmanagedEtcdFacts(h)
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := limits.Idle(ctx, limit)
 	defer cancel()
-	start := time.Now()
+	start, counted := time.Now(), limits.Now()
 	at := g.LayoutOn(id)
 	vars := preamble(g, id)
 	if ctx.Value(noCache{}) != nil {
 		vars += "NO_CACHE=yes\n"
 	}
-	answer, err := host.Query(ctx, h, host.Script{What: "probe", Text: vars + script(at), Secret: true})
+	answer, err := host.Query(ctx, h, host.Script{What: "probe", Text: vars + script(at), Secret: true, OutputIsProgress: true})
 	if err != nil {
-		return Facts{Err: err, Took: time.Since(start)}
+		return Facts{Err: err, Took: limits.Since(counted)}
 	}
 	f, err := parse(answer, at)
-	f.At, f.Took = start, time.Since(start)
+	f.At, f.Took = start, limits.Since(counted)
 	if err != nil {
 		return Facts{Err: host.Errorf(h.Name(), "read the probe: %w", err), Took: f.Took}
 	}

@@ -9,6 +9,12 @@
 # $FORMER: the ports of former endpoints.
 # It prefers builtins, because starting a process is slow on a busy host.
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+# The frames are sent at the end. Until then, a dot on stderr shows that the script has advanced, at most once a second.
+frame() {
+	printf '\n%s %s\n' "$quorate_mark" "$1"
+	read -r uptime_now _ </proc/uptime
+	[ "${uptime_now%.*}" = "${uptime_shown:=${uptime_now%.*}}" ] || { uptime_shown=${uptime_now%.*}; printf . >&2; }
+}
 # show FILE: like cat, for a short text file that need not exist.
 show() { [ -f "$1" ] || return 0; while IFS= read -r l || [ -n "$l" ]; do printf '%s\n' "$l"; done <"$1"; }
 frame "os"; show /etc/os-release

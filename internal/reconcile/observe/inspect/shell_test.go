@@ -7,6 +7,7 @@ import (
 	"quorate.dev/quorate/internal/node/host/hosttest"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/reconcile/observe/observetest"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/shelltest"
 )
 
@@ -23,7 +24,7 @@ spec:
 `)).Goal(t)
 	sent := hosttest.Scripts(t, func(h host.Host) {
 		for _, id := range g.IDs() {
-			inspect.Probe(t.Context(), h, g, id, inspect.Timeout)
+			inspect.Probe(t.Context(), h, g, id, limits.Probe)
 		}
 	})
 	shelltest.Check(t, sent...)

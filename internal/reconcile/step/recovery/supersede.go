@@ -13,6 +13,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/reconcile/step/run"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -261,7 +262,7 @@ func prepareProxyPods(ctx context.Context, e remote.Env) {
 		return h.Up() && e.On(id) != nil && h.Runs(model.Kubelet)
 	})
 	_ = lists.InParallel(ctx, nodes, 32, func(ctx context.Context, id model.HostID) error {
-		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+		ctx, cancel := limits.With(ctx, limits.EtcdRequest)
 		defer cancel()
 		if _, err := remote.Sh(ctx, remote.Env{Host: e.On(id)}, "delete kube-proxy's unused chains", run.DropUnusedChains); err != nil {
 			e.Say("warning: %v", err)

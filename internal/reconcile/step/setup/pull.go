@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/plain"
 )
@@ -22,11 +23,6 @@ import (
 var pullScript string
 
 var pullText = service.Runtime + pullScript
-
-const (
-	pullSilence = 8 * time.Second // a registry that sends no data for this long counts as unreachable
-	pullLimit   = 4 * time.Minute // for all of a node's images; the rest of the step's time is for uploading them
-)
 
 // importMissing gives a node the images that it lacks and no others. Those with the cluster's own names are pulled if possible.
 func (s Images) importMissing(ctx context.Context, e remote.Env, h *goal.Host) error {
@@ -84,14 +80,15 @@ func (s Images) oneByOne(ctx context.Context, e remote.Env, h *goal.Host, missin
 
 // tryPulls returns the images that the node could not pull. A repository that fails is not tried again, unless it merely lacks an image.
 func (s Images) tryPulls(ctx context.Context, e remote.Env, h *goal.Host, images []string) (missing []string, err error) {
-	deadline, failed := time.Now().Add(pullLimit), map[string]string{}
-	seconds := func(d time.Duration) string { return strconv.Itoa(max(1, int(d.Seconds()))) }
+	failed := map[string]string{}
+	seconds := func(d time.Duration) string { return strconv.Itoa(max(1, int(limits.Stretch(d).Seconds()))) }
 	for _, image := range images {
 		why, skip := failed[path.Dir(image)]
 		if !skip {
-			host.Progressed(ctx) // each image has the whole time limit
 			out, err := host.Output(ctx, e.Host, host.Script{What: "pull " + image, Text: h.Inputs.Layout.Script(pullText), Unit: "images",
-				Args: []string{image, seconds(pullSilence), seconds(time.Until(deadline))}})
+				Args:  []string{image, seconds(limits.PullStart), seconds(limits.Stall), seconds(limits.WholePull)},
+				Extra: limits.WholePull})
+			limits.Progressed(ctx)
 			if err != nil {
 				return nil, err
 			}

@@ -23,10 +23,12 @@ import (
 
 func TestPullScript(t *testing.T) {
 	for crictl, want := range map[string]string{
-		"echo Image is up to date":                 "pulled",
-		"exec sleep 60":                            "no data arrived within 1 s",
-		`echo blob >"${0%/*}/data"; sleep 2`:       "pulled",
-		`echo blob >"${0%/*}/data"; exec sleep 60`: "the pull took more than 5 s",
+		"echo Image is up to date":                    "pulled",
+		"exec sleep 60":                               "no data arrived within 1 s",
+		`echo blob >"${0%/*}/data"; sleep 2`:          "pulled",
+		`echo blob >"${0%/*}/data"; exec sleep 60`:    "the pull took more than 8 s",
+		`echo layer-1 >"${0%/*}/data"; exec sleep 60`: "no data arrived within 2 s",
+		`for i in 1 2 3 4 5 6; do echo "layer-1 $i" >"${0%/*}/data"; sleep 0.7; done`:  "pulled",
 		`echo 'msg="resolve \"a/b:1\": dial tcp: network is unreachable"' >&2; exit 1`: "dial tcp: network is unreachable",
 	} {
 		t.Run(want, func(t *testing.T) {
@@ -39,7 +41,7 @@ func TestPullScript(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(at.Bin, "data"), nil, 0o644); err != nil || write.Run() != nil {
 				t.Fatal("cannot write the scripts", err)
 			}
-			out, err := exec.Command("sh", "-euc", at.Script(pullText), "sh", "a/b:1", "1", "5").Output()
+			out, err := exec.Command("sh", "-euc", at.Script(pullText), "sh", "a/b:1", "1", "2", "8").Output()
 			if got := pullError(string(out)); err != nil || got != want {
 				t.Errorf("%q, %v", got, err)
 			}
