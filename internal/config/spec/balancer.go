@@ -18,6 +18,10 @@ func validateBalancer(r *report, c *Cluster) {
 	const path = "spec.loadBalancer"
 	lb := c.Spec.LoadBalancer
 	validateBalancerRoles(r, c)
+	within(r, path+".resetDelaySeconds", lb.ResetDelaySeconds, 0, 60)
+	if lb.ResetDelaySeconds != 0 && lb.Kind != BuiltinBalancer && lb.Kind != LocalBalancer {
+		r.note(Issue{Path: path + ".resetDelaySeconds", Problem: "only quorate-lb uses it, but the kind is " + lb.Kind, Next: "remove it"})
+	}
 	if lb.VIP != nil {
 		validateVIP(r, c, path+".vip", lb.VIP)
 	}

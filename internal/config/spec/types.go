@@ -137,6 +137,9 @@ type LoadBalancer struct {
 	// Whether quorate-lb also keeps connections to the kubernetes Service away from a failed API server. With false, pods reach that
 	// server until Kubernetes removes it from the Service, and their open connections hang for up to 45 s.
 	PodFailover *bool `json:"podFailover,omitempty" default:"true"`
+	// How long quorate-lb leaves the connections to an unresponsive server open, in case its host is only paused. Set it to the longest
+	// pause of your virtual machines; a real failure then blocks those connections for that much longer.
+	ResetDelaySeconds int `json:"resetDelaySeconds,omitempty"`
 	// Options for kind haproxy.
 	HAProxy *HAProxy `json:"haproxy,omitempty"`
 }
@@ -278,14 +281,14 @@ type Artifacts struct {
 // SSH holds the settings for connecting to a host; a host can override each field. Paths are relative to
 // the cluster file's directory; ~ is the home directory.
 type SSH struct {
-	User             string `json:"user,omitempty"`             // root by default; any other user needs sudo
+	User             string `json:"user,omitempty"`             // by default root, or else the user that ssh would choose; any but root needs sudo
 	Port             int    `json:"port,omitempty"`             // by default the port from your SSH configuration, or 22
 	KeyFile          string `json:"keyFile,omitempty"`          // private key; by default from your SSH configuration, the agent, then ~/.ssh/id_*
 	PasswordFile     string `json:"passwordFile,omitempty"`     // file that holds the password; must not be accessible to group or others
 	KnownHostsFile   string `json:"knownHostsFile,omitempty"`   // host keys are checked strictly; by default against the files that ssh uses
 	Jump             string `json:"jump,omitempty"`             // jump host (bastion) as [user@]host[:port]; by default from your SSH configuration
 	JumpPasswordFile string `json:"jumpPasswordFile,omitempty"` // file that holds the jump host's password (it is never sent any other); by default only keys are used
-	SudoPasswordFile string `json:"sudoPasswordFile,omitempty"` // file that holds the password for sudo
+	SudoPasswordFile string `json:"sudoPasswordFile,omitempty"` // file that holds the password for sudo; in a terminal, quorate asks for it by default
 }
 
 // Host is one machine.

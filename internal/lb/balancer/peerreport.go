@@ -27,7 +27,7 @@ func etcdState(views []health.View) witness.State {
 		switch {
 		case !v.Votes, v.Mode != health.Used && v.State == health.Gone:
 			continue
-		case v.State == health.Gone:
+		case v.State == health.Gone && !v.Spared:
 			gone++
 		}
 		members++

@@ -172,7 +172,7 @@ func (w *way) plan() check.Plan {
 	}
 	p := check.Plan{Ask: w.ask, Settings: health.Settings{
 		Interval: w.conf.Interval(), Timeout: w.conf.Check.Timeout.Std(), Grace: w.conf.Check.Grace.Std(),
-		CutOff: w.conf.Check.CutOff.Std(), ShedOver: shedOver,
+		CutOff: w.conf.Check.CutOff.Std(), ShedOver: shedOver, ResetDelay: w.conf.Check.ResetDelay.Std(),
 	}}
 	for _, b := range w.all {
 		mode := health.Used
@@ -181,7 +181,9 @@ func (w *way) plan() check.Plan {
 		} else if gone || b.conf.Load().Leaving {
 			mode = health.Leaving
 		}
-		p.Backends = append(p.Backends, b.watched(mode))
+		watched := b.watched(mode)
+		watched.Relayed = &b.counts.ToClient
+		p.Backends = append(p.Backends, watched)
 	}
 	return p
 }

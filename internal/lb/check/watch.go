@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"quorate.dev/quorate/internal/lb/config"
@@ -29,6 +30,8 @@ type Watched struct {
 	config.Backend
 	Key  string
 	Mode health.Mode
+	// Relayed, if not nil, counts the bytes that the backend has sent to clients.
+	Relayed *atomic.Int64
 }
 
 // Watcher continuously checks the backends of one way.
@@ -40,7 +43,9 @@ type Watcher struct {
 	askers  map[string]Checker
 	heard   map[string]context.CancelFunc // unsubscribes from peer reports, by address and key
 
-	listened time.Time // when connection activity was last sampled
+	listened time.Time        // when connection activity was last sampled
+	counted  time.Time        // when relayed was
+	relayed  map[string]int64 // Watched.Relayed, by key
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -60,7 +65,7 @@ type answer struct {
 func Watch(p Plan, sink Sink) *Watcher {
 	w := &Watcher{
 		sink: sink, machine: health.New(p.Settings), plan: map[string]Watched{}, askers: map[string]Checker{},
-		heard: map[string]context.CancelFunc{},
+		heard: map[string]context.CancelFunc{}, relayed: map[string]int64{},
 		calls: make(chan func(time.Time) health.Do, 16), answers: make(chan answer, 64), done: make(chan struct{}),
 	}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
@@ -78,6 +83,7 @@ func (w *Watcher) Set(p Plan) {
 			delete(w.askers, name)
 		}
 		clear(w.plan)
+		clear(w.relayed)
 		keys, modes := make([]string, len(p.Backends)), map[string]health.Mode{}
 		for i, b := range p.Backends {
 			w.plan[b.Key], keys[i], modes[b.Key] = b, b.Key, b.Mode
@@ -149,6 +155,7 @@ const listenEvery = 20 * time.Millisecond
 // listen reports signs of life from overdue backends to the state machine.
 func (w *Watcher) listen() {
 	now := time.Now()
+	w.countRelayed(now)
 	if now.Sub(w.listened) < listenEvery {
 		return
 	}
@@ -160,6 +167,21 @@ func (w *Watcher) listen() {
 		host, server := a.Heard()
 		w.machine.Heard(key, host, server)
 	}
+}
+
+// countRelayed reports the backends that have sent data to clients since its previous call.
+func (w *Watcher) countRelayed(now time.Time) {
+	for key, b := range w.plan {
+		if b.Relayed == nil {
+			continue
+		}
+		n := b.Relayed.Load()
+		if was, known := w.relayed[key]; known && was != n {
+			w.machine.Served(key, w.counted)
+		}
+		w.relayed[key] = n
+	}
+	w.counted = now
 }
 
 func (w *Watcher) follow(do health.Do) {

@@ -77,6 +77,8 @@ type Check struct {
 	// CutOff replaces Grace for an API server that has lost only etcd while all others have it. It should be at least the API
 	// servers' --etcd-readycheck-timeout. Default 2s.
 	CutOff Duration `yaml:"cutOff,omitempty"`
+	// ResetDelay is the least time for which a backend that has stopped responding retains its connections.
+	ResetDelay Duration `yaml:"resetDelay,omitempty"`
 	// UnauthorizedIsReady treats 401 and 403 from /readyz as ready, for clusters that refuse anonymous requests.
 	UnauthorizedIsReady bool `yaml:"unauthorizedIsReady,omitempty"`
 	// ClusterID is the etcd cluster ID, in hexadecimal as etcdctl prints it. Members of another cluster are never used.

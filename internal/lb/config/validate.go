@@ -176,6 +176,7 @@ func (c Check) validate(p *problems, place string) {
 	between(p, place+".timeout", c.Timeout.Std(), 50*time.Millisecond, 10*time.Second)
 	between(p, place+".grace", c.Grace.Std(), time.Millisecond, 10*time.Minute)
 	between(p, place+".cutOff", c.CutOff.Std(), time.Millisecond, 10*time.Minute)
+	between(p, place+".resetDelay", c.ResetDelay.Std(), 0, 10*time.Minute)
 }
 
 func pair(p *problems, place, certificate, key string) {

@@ -33,12 +33,17 @@ type backend struct {
 	name string
 	mode Mode
 
-	state  State
-	since  time.Time
-	reason string
-	down   *down
-	extra  time.Duration // extraTime when its state last changed
-	spared bool          // Gone, and its sessions are reset only after extra
+	state     State
+	since     time.Time
+	reason    string
+	down      *down
+	extra     time.Duration // extraTime when its state last changed
+	spared    bool          // its sessions are reset only after sparedFor
+	sparedFor time.Duration
+
+	served      time.Time     // its sessions have received data since then
+	silenced    time.Time     // when it became Gone for not responding; zero once it has responded or refused
+	hostSilence time.Duration // the longest that its host has been unresponsive since the last response
 
 	open    []pending     // oldest first
 	alive   time.Time     // when the latest check that got a response was sent

@@ -15,8 +15,8 @@
 //     grace period.
 //   - A backend that has lost etcd while all others are healthy retains them only for CutOff. During an election, all
 //     backends would have lost etcd.
-//   - After slow checks, a backend that hangs or is not ready still leaves the rotation as soon, but retains its connections for up to
-//     maxExtra longer (overload.go).
+//   - After slow checks, a stall of this process, lost packets or a false alarm, a backend leaves the rotation as soon, but retains its
+//     connections for longer. It also retains them while they receive data (overload.go).
 //   - Writes that etcd members forwarded to a failed leader take a long time to fail. When a new leader is elected, the
 //     connections to those members are therefore reset (leader.go).
 package health

@@ -33,6 +33,8 @@ type Settings struct {
 	Grace    time.Duration // how long sessions stay on a backend that is NotReady
 	CutOff   time.Duration // the same for one that alone has lost etcd
 	ShedOver time.Duration // the period over which they are then closed
+	// ResetDelay is the least time for which an unresponsive backend retains its sessions.
+	ResetDelay time.Duration
 }
 
 const (
@@ -124,5 +126,6 @@ type View struct {
 	Mode   Mode
 	Known  bool // it has identified itself since it was last Gone
 	CutOff bool // its latest response was that it has lost etcd
+	Spared bool // it may only be paused, so its sessions have not been reset yet
 	Votes  bool // it has served as a member of a cluster with a leader
 }

@@ -14,7 +14,7 @@ type Machine struct {
 	askAll   bool      // a backend is failing, so check the others immediately
 	due      time.Time // when the next Tick was due
 	lags     int
-	calm     time.Time // see extraTime
+	trouble  trouble
 }
 
 // New returns a machine without backends.
@@ -64,6 +64,7 @@ func (m *Machine) lag(now time.Time) {
 		return
 	}
 	m.lags++
+	m.trouble.stalls.note(late, now)
 	for _, b := range m.backends {
 		for i := range b.open {
 			b.open[i].at = b.open[i].at.Add(late)
@@ -138,6 +139,9 @@ func (m *Machine) answer(b *backend, q pending, a Answer, now time.Time) {
 		}
 		return
 	case Refused, Broken, Unreachable:
+		if a.Result == Refused { // it has restarted
+			b.silenced = time.Time{}
+		}
 		m.broken(b, q, a, now)
 		return
 	}
@@ -147,6 +151,7 @@ func (m *Machine) answer(b *backend, q pending, a Answer, now time.Time) {
 	if b.state == Ready && a.Result == OK && !q.Fresh {
 		m.noteLatency(now.Sub(q.at), now)
 	}
+	m.noteResponse(b, now)
 	overtaken := q.at.Before(b.ready)
 	b.answered(q, now)
 	b.broken = 0
@@ -252,6 +257,7 @@ func (m *Machine) change(b *backend, to State, reason string, now time.Time) {
 	stands := b.down != nil && b.down.stands
 	ends := b.down != nil && b.down.ends
 	hung := b.down != nil && b.down.hung
+	silent := b.down != nil && b.down.settle
 	b.down = nil
 	if b.state != to {
 		b.extra = m.extraTime(now)
@@ -260,8 +266,16 @@ func (m *Machine) change(b *backend, to State, reason string, now time.Time) {
 
 	fails := to == Gone && !stands && (b.state != Gone || b.stands)
 	switch {
-	case fails && hung && b.state != Gone && b.extra > 0:
+	case fails && silent && b.state != Gone: // resetSpared decides, which it may do at once
 		b.spared = true
+		b.silenced = now
+		b.sparedFor = m.doubtTime(now)
+		if hung {
+			b.sparedFor = b.extra
+		}
+	case ends && to == NotReady && b.state == Ready:
+		b.spared = true
+		b.sparedFor = m.doubtTime(now)
 	case fails, to == Barred && b.state != Barred, ends && b.state == Ready:
 		m.do.Reset = append(m.do.Reset, b.name)
 	}

@@ -50,6 +50,7 @@ func (m *Machine) overdue(b *backend, now time.Time) {
 			m.askAll = m.askAll || b.state == Ready
 		}
 		server, host := b.unresponsiveFor(since, now)
+		b.hostSilence = max(b.hostSilence, host)
 		switch {
 		case n < 2:
 		case host >= m.settings.Timeout:
@@ -189,7 +190,7 @@ func (m *Machine) next(now time.Time) time.Time {
 			}
 		}
 		if b.spared {
-			sooner(b.resetAt())
+			sooner(m.resetAt(b))
 		}
 		if b.state == NotReady || b.stands || b.mode == Leaving {
 			sooner(b.changed.Add(shedEvery))
@@ -205,7 +206,7 @@ func (m *Machine) Views() []View {
 	views := make([]View, len(m.backends))
 	for i, b := range m.backends {
 		views[i] = View{Name: b.name, State: b.state, Since: b.since, Reason: b.reason, Mode: b.mode, Known: b.known, Votes: b.voted,
-			CutOff: b.cutOff}
+			CutOff: b.cutOff, Spared: b.spared}
 		if b.down != nil {
 			views[i].Held = b.down.reason
 		}

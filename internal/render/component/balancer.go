@@ -95,7 +95,7 @@ func balancerConfig(in Inputs) (config.File, error) {
 	}
 	api := config.Way{Name: APIWay, Nodes: checkers(len(in.Nodes) + len(in.LoadBalancers)), Check: config.Check{
 		Kind: config.KindReadyz, CA: in.Layout.PKI.CA.Cert, UnauthorizedIsReady: in.refusesAnonymous(),
-		Timeout: config.Duration(checkTimeout), CutOff: config.Duration(min(readycheck(in), mostCutOff)),
+		Timeout: config.Duration(checkTimeout), CutOff: config.Duration(min(readycheck(in), mostCutOff)), ResetDelay: resetDelay(in),
 	}}
 	for _, p := range in.listens(port) {
 		for _, a := range listenAddresses(in) {
@@ -141,10 +141,15 @@ func readycheck(in Inputs) time.Duration {
 	return 2 * time.Second // the flag's default
 }
 
+func resetDelay(in Inputs) config.Duration {
+	return config.Duration(time.Duration(in.Spec.LoadBalancer.ResetDelaySeconds) * time.Second)
+}
+
 func etcdListener(in Inputs) config.Way {
 	client := in.Layout.PKI.Leaf(pki.APIServerEtcdClient)
 	w := config.Way{Name: EtcdWay, Listen: []string{net.JoinHostPort(layout.Loopback, in.Layout.Balancer.EtcdPort)}, Check: config.Check{
 		Kind: config.KindEtcd, CA: in.Layout.PKI.EtcdCA.Cert, Certificate: client.Cert, Key: client.Key, ClusterID: in.EtcdCluster,
+		ResetDelay: resetDelay(in),
 	}}
 	for _, m := range topology.ByName(in.EtcdMembers) {
 		at := net.JoinHostPort(cmp.Or(in.MembersAt[m.Name], m.Address), in.Layout.Etcd.ClientPort)
@@ -214,14 +219,15 @@ func FailoverTimesOf(in Inputs) (FailoverTimes, error) {
 	// A host without a local etcd member may lose all members at once. Only its load balancer's network may be at fault then, so that
 	// reports nothing.
 	told := in.EtcdBalanced() && !slices.ContainsFunc(in.APIServers, func(n topology.Node) bool { return !n.Etcd })
-	on := FailoverTimes{Kind: in.Spec.LoadBalancer.Kind, Interval: api.Interval(), Standing: api.Detection(), Election: election,
+	delay := api.Check.ResetDelay.Std()
+	on := FailoverTimes{Kind: in.Spec.LoadBalancer.Kind, Interval: api.Interval(), Standing: api.Detection() + delay, Election: election,
 		EtcdReset: in.EtcdBalanced(), Told: told, Pods: in.podFailover()}
 	if on.Told {
-		on.CutOff = config.Way{Check: api.Check}.Detection() + api.Interval()
+		on.CutOff = config.Way{Check: api.Check}.Detection() + api.Interval() + 2*delay // on its host, and here
 		return on, nil
 	}
 	// The API server checks etcd every half timeout, and waits one timeout. The load balancer's next check then sees the result.
-	on.CutOff = readycheck(in)*3/2 + api.Interval() + api.Check.CutOff.Std()
+	on.CutOff = readycheck(in)*3/2 + api.Interval() + api.Check.CutOff.Std() + delay
 	return on, nil
 }
 
