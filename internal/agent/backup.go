@@ -15,7 +15,7 @@ import (
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// backupTime is the time limit for the uploads of one run. It is shorter than the systemd unit's timeout.
+// backupTime is the time limit for the uploads of one run. It is shorter than the systemd unit's timeout, and the next run continues.
 const backupTime = 20 * time.Minute
 
 // uploads is the state of this host's backups. It is written after each change, because a run may be killed.
@@ -28,7 +28,34 @@ type uploads struct {
 		Snapshot time.Time `json:"snapshot"` // the time of the cluster's newest snapshot at that upload
 		Etcd     etcdState `json:"etcd,omitzero"`
 	} `json:"keys"`
-	Storage storage `json:"storage,omitzero"`
+	Storage storage  `json:"storage,omitzero"`
+	Copy    slowCopy `json:"copy,omitzero"`
+}
+
+const (
+	// resumeTime is how long an upload can be continued. After a day, a lifecycle rule may have deleted its first parts.
+	resumeTime = 23 * time.Hour
+	// A host cannot check that the parts are still there, so it starts over after a gap in which the storage may have been replaced:
+	// resumeGap if the run has only used up its time, and resumeGapAfterError otherwise.
+	resumeGap           = 30 * time.Minute
+	resumeGapAfterError = 5 * time.Minute
+)
+
+// partialUpload is a snapshot's upload that a run has not finished.
+type partialUpload struct {
+	archive.Checkpoint
+	Begun time.Time `json:"begun"`
+	Last  time.Time `json:"last"` // when the latest part was stored
+	// Failed is set if an attempt has ended with an error since then.
+	Failed bool `json:"failed,omitempty"`
+}
+
+func (p partialUpload) isCurrent() bool {
+	gap := resumeGap
+	if p.Failed {
+		gap = resumeGapAfterError
+	}
+	return p.Name != "" && time.Since(p.Begun).Abs() < resumeTime && time.Since(p.Last).Abs() < gap
 }
 
 func (r *round) readUploads() {
@@ -43,7 +70,8 @@ type queued struct {
 	// Checked is when it last passed a restore's checks. That spares most runs the work while the location is down.
 	Checked time.Time `json:"checked,omitzero"`
 	// Refused is why a restore would refuse the snapshot. The location has it all the same, but it does not count as uploaded.
-	Refused string `json:"refused,omitempty"`
+	Refused string        `json:"refused,omitempty"`
+	Partial partialUpload `json:"partial,omitzero"`
 }
 
 func (r *round) enqueue(path string, mark last, st etcd.Status, members []etcd.Member) error {
@@ -87,14 +115,26 @@ func (r *round) backUp(ctx context.Context, errStorage error) {
 
 // backUpSnapshots uploads the newest snapshot, and then those that were taken while the location was down.
 func (r *round) backUpSnapshots(ctx context.Context, available bool) {
+	upload := func(s *queued) {
+		if available && s.Mark.Target == r.target() && !s.Mark.Uploaded && s.Refused == "" && exists(s.Path) {
+			available = r.tryBackup("upload "+s.Path+" to "+r.report.Backup.Location, r.backUpSnapshot(ctx, s))
+		}
+	}
+
+	// On a slow link, each upload would otherwise be overtaken by the next snapshot. One that a newer backup has outdated can wait.
+	for i := len(r.uploads.Snapshots) - 1; i >= 0 && !r.uploads.Snapshots[i].Mark.Uploaded; i-- {
+		if s := &r.uploads.Snapshots[i]; s.Partial.isCurrent() {
+			upload(s)
+			break
+		}
+	}
+
 	for i := range slices.Backward(r.uploads.Snapshots) {
 		s := &r.uploads.Snapshots[i]
 		if s.Mark.Target != r.target() {
 			continue
 		}
-		if available && !s.Mark.Uploaded && s.Refused == "" && exists(s.Path) {
-			available = r.tryBackup("upload "+s.Path+" to "+r.report.Backup.Location, r.backUpSnapshot(ctx, s))
-		}
+		upload(s)
 		if s.Refused != "" && i == len(r.uploads.Snapshots)-1 && r.now.Sub(s.Mark.At) < r.every() {
 			r.tryBackup("verify the snapshot "+s.Path, errors.New("a restore would refuse it: "+s.Refused))
 		}
@@ -142,10 +182,18 @@ func (r *round) backUpSnapshot(ctx context.Context, s *queued) (err error) {
 		return err
 	}
 	defer f.Close()
-	name, err := r.upload(ctx, s.Manifest, f)
+	if !s.Partial.isCurrent() {
+		s.Partial = partialUpload{}
+	}
+	name, err := r.upload(ctx, s.Manifest, f, &s.Partial)
+	if err != nil && s.Partial.Name != "" {
+		s.Partial.Failed = s.Partial.Failed || ctx.Err() == nil
+		return errors.Join(fmt.Errorf("%w; %d MiB are uploaded", err, s.Partial.Size>>20), writeJSON(r.at.Own.Keep.Uploads, r.uploads))
+	}
 	if err != nil {
 		return err
 	}
+	s.Partial = partialUpload{}
 	if s.Refused = refused; refused != "" {
 		return writeJSON(r.at.Own.Keep.Uploads, r.uploads)
 	}

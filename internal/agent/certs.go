@@ -17,6 +17,7 @@ import (
 
 	"quorate.dev/quorate/internal/node/edit"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // takeUpTime is how long a server may keep presenting its previous certificate.
@@ -174,7 +175,7 @@ func (r *round) showsOther(ctx context.Context, at string, want *x509.Certificat
 			shown = is.PeerCertificates[0]
 			return nil
 		}
-		ask, cancel := context.WithTimeout(ctx, askTime)
+		ask, cancel := limits.With(ctx, limits.Query)
 		if conn, err := dialer.DialContext(ask, "tcp", at); err == nil {
 			conn.Close()
 		}

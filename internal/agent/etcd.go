@@ -23,6 +23,7 @@ import (
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/util/disk"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -148,7 +149,7 @@ func (r *round) measure(own etcd.Status, all defrag.Members) {
 // inTurn calls do while holding the cluster-wide maintenance lock. The lease is not kept alive, because a member that is being
 // defragmented could not forward the keepalives.
 func (r *round) inTurn(ctx context.Context, c *etcd.Client, do func(context.Context) error) error {
-	ask, cancel := context.WithTimeout(ctx, 2*askTime)
+	ask, cancel := limits.With(ctx, 2*limits.Query)
 	defer cancel()
 	session, err := concurrency.NewSession(c.Etcd, concurrency.WithContext(ask), concurrency.WithTTL(int(turnTime.Seconds())))
 	if err != nil {
@@ -156,7 +157,7 @@ func (r *round) inTurn(ctx context.Context, c *etcd.Client, do func(context.Cont
 	}
 	session.Orphan()
 	defer func() {
-		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTime)
+		end, cancel := limits.With(context.WithoutCancel(ctx), limits.Query)
 		defer cancel()
 		_, _ = c.Etcd.Revoke(end, session.Lease()) // otherwise it expires
 	}()

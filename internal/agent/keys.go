@@ -16,6 +16,7 @@ import (
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // etcdState is the state of etcd that a host last saw. Uploaded keys are labelled with it, so that those from a node that comes back
@@ -29,7 +30,7 @@ type etcdState struct {
 func (r *round) etcdState(ctx context.Context) etcdState {
 	state := r.uploads.Keys.Etcd
 	_ = r.withEtcd(ctx, func(c *etcd.Client) error {
-		ctx, cancel := context.WithTimeout(ctx, askTime)
+		ctx, cancel := limits.With(ctx, limits.Query)
 		defer cancel()
 		got, err := c.Etcd.Get(ctx, lastKey, clientv3.WithSerializable(), clientv3.WithCountOnly())
 		if err == nil {
@@ -114,7 +115,7 @@ func (r *round) uploadKeys(ctx context.Context, bundle *files.Bundle, state etcd
 	if err != nil {
 		return fmt.Errorf("a restore would refuse them: %w", err)
 	}
-	name, err := r.upload(ctx, m, bytes.NewReader(text))
+	name, err := r.upload(ctx, m, bytes.NewReader(text), nil)
 	if err == nil {
 		r.keys, r.made.Keys = read, name
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"quorate.dev/quorate/internal/backup/archive"
 	"quorate.dev/quorate/internal/backup/store"
@@ -37,15 +38,16 @@ func bucket(to *spec.S3) (config s3.Config, err error) {
 	if err != nil {
 		return config, fmt.Errorf("%s: %w", to.CredentialsFile, err)
 	}
-	config = s3.Config{URL: to.URL, Region: to.Region, Credentials: key.Static()}
+	config = s3.Config{URL: to.URL, Region: to.Region, Proxy: to.Proxy, Credentials: key.Static()}
 	if to.CAFile != "" {
 		config.CA, err = os.ReadFile(to.CAFile)
 	}
 	return config, err
 }
 
-// upload writes one archive to the backup location, and returns its name.
-func (r *round) upload(ctx context.Context, m archive.Manifest, content io.Reader) (name string, err error) {
+// upload writes one archive to the backup location, and returns its name. If partial is not nil, it continues that upload to S3, and
+// updates it. A directory's parts may be on storage that has been replaced since.
+func (r *round) upload(ctx context.Context, m archive.Manifest, content io.Reader, partial *partialUpload) (name string, err error) {
 	b := r.Keep.Backup
 	w := archive.Writer{Store: store.Dir(b.Directory), Recipients: b.Recipients}
 	if w.Signer, err = r.signer(m.Kind); err != nil {
@@ -62,6 +64,13 @@ func (r *round) upload(ctx context.Context, m archive.Manifest, content io.Reade
 		}
 		defer client.Close()
 		w.Store = client
+		if partial != nil {
+			w.Resume = partial.Checkpoint
+			w.Stored = func(c archive.Checkpoint) {
+				*partial = partialUpload{Checkpoint: c, Begun: cmp.Or(partial.Begun, time.Now()), Last: time.Now()}
+				_ = writeJSON(r.at.Own.Keep.Uploads, r.uploads) // or the next run sends this part again
+			}
+		}
 	}
 	if err := r.sameStorage(); err != nil {
 		return "", err

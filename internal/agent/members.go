@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // renewKeys is the etcd key prefix for certificate requests. A dedicated etcd host has no CA key and no access to the API, so it writes a
@@ -18,7 +19,7 @@ const renewKeys = "/quorate/keep/renew/"
 
 // requestInEtcd requests a renewal through etcd. It returns nil until a later run finds the new certificate.
 func (r *round) requestInEtcd(ctx context.Context, c Cert, old *x509.Certificate) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*askTime)
+	ctx, cancel := limits.With(ctx, 2*limits.Query)
 	defer cancel()
 	to, _, err := r.connect(ctx, r.Member)
 	if err != nil {
@@ -41,7 +42,7 @@ func (r *round) requestInEtcd(ctx context.Context, c Cert, old *x509.Certificate
 
 // serveMember handles the pending certificate requests of one etcd member.
 func (r *round) serveMember(ctx context.Context, at string) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*askTime)
+	ctx, cancel := limits.With(ctx, 2*limits.Query)
 	defer cancel()
 	to, _, err := r.connect(ctx, at)
 	if err != nil {

@@ -21,7 +21,6 @@ import (
 )
 
 const (
-	askTime   = 5 * time.Second // the timeout for one request to etcd, an API server or a port
 	deedsKept = 20
 )
 

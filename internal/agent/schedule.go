@@ -11,6 +11,7 @@ import (
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -101,7 +102,7 @@ func (r *round) lacksBase(l last, etcdCluster uint64, historyStart int64) bool {
 
 // getJSON leaves v as it is if the key is missing or malformed. It returns etcd's cluster ID.
 func getJSON(ctx context.Context, c *etcd.Client, key string, v any) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := limits.With(ctx, limits.Query)
 	defer cancel()
 	got, err := c.Etcd.Get(ctx, key)
 	if err != nil {
@@ -114,7 +115,7 @@ func getJSON(ctx context.Context, c *etcd.Client, key string, v any) (uint64, er
 }
 
 func putJSON(ctx context.Context, c *etcd.Client, key string, v any) error {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := limits.With(ctx, limits.Query)
 	defer cancel()
 	text, err := json.Marshal(v)
 	if err == nil {

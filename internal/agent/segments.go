@@ -9,6 +9,7 @@ import (
 	"quorate.dev/quorate/internal/backup/history"
 	"quorate.dev/quorate/internal/client/etcd"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/wait"
 )
 
@@ -91,10 +92,10 @@ func (u *segmentUploader) upload(ctx context.Context, s history.Segment) error {
 		return err
 	}
 	defer content.Close()
-	attempt, cancel := context.WithTimeout(ctx, segmentUploadTime)
+	attempt, cancel := limits.With(ctx, segmentUploadTime)
 	defer cancel()
 	if _, err := r.upload(attempt, archive.Manifest{Kind: archive.Segment, EtcdClusterID: etcdCluster, Timeline: s.Timeline,
-		FirstRevision: s.First, Revision: s.Last, FirstTime: s.From, Time: s.To}, content); err != nil || !current {
+		FirstRevision: s.First, Revision: s.Last, FirstTime: s.From, Time: s.To}, content, nil); err != nil || !current {
 		return err
 	}
 	if has, current = u.read(ctx, etcdCluster); current {
@@ -105,7 +106,7 @@ func (u *segmentUploader) upload(ctx context.Context, s history.Segment) error {
 
 // read returns the range recorded in etcd. It reports false if etcd could not be queried or its cluster ID has changed.
 func (u *segmentUploader) read(ctx context.Context, etcdCluster uint64) (has uploadedRange, current bool) {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := limits.With(ctx, limits.Query)
 	defer cancel()
 	if u.client == nil {
 		var err error

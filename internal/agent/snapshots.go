@@ -13,15 +13,11 @@ import (
 	"time"
 
 	"quorate.dev/quorate/internal/client/etcd"
-	"quorate.dev/quorate/internal/client/s3"
 	"quorate.dev/quorate/internal/util/disk"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-const (
-	sendTime = 10 * time.Minute
-	stamp    = "20060102T150405Z"
-)
+const stamp = "20060102T150405Z"
 
 // oldBackupTasks is the wording that older timers have stored on hosts. It must not follow changes to the current messages.
 var oldBackupTasks = []string{"read the cluster's keys", "save a snapshot", "verify the snapshot", "upload"}
@@ -130,31 +126,10 @@ func (r *round) shelve(ctx context.Context) error {
 	r.metrics.set(snapshotAt, max(0, r.report.Snapshot.At.Unix()), "place", "folder")
 	if of.S3 != nil {
 		if len(all) > 0 {
-			r.tryBackup("upload "+all[0].Path, r.send(ctx, all[0]))
+			next := r.nextCopy(all)
+			r.tryBackup("upload "+next.Path, r.send(ctx, next))
 		}
 		r.metrics.set(snapshotAt, max(0, r.report.Sent.At.Unix()), "place", "s3")
 	}
 	return err
-}
-
-// send uploads a snapshot to S3, unless that is already done. Every run retries it until it succeeds.
-func (r *round) send(ctx context.Context, s Snapshot) error {
-	to := r.Keep.Snapshots.S3
-	url := strings.TrimSuffix(to.URL, "/") + "/" + filepath.Base(s.Path)
-	if r.report.Sent.Path == url {
-		return nil
-	}
-	config, err := bucket(to)
-	if err != nil {
-		return err
-	}
-	config.URL = url
-	ctx, cancel := context.WithTimeout(ctx, sendTime)
-	defer cancel()
-	if err := s3.Put(ctx, config, s.Path); err != nil {
-		return err
-	}
-	r.report.Sent = Snapshot{url, s.At}
-	r.did("uploaded a snapshot to %s", url)
-	return nil
 }

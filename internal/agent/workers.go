@@ -16,6 +16,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/pki"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // request submits a CSR as the node, for a control plane node to reissue a certificate. It returns nil until a later run finds the new
@@ -70,7 +71,7 @@ func (r *round) serveNodes(ctx context.Context) error {
 		return err
 	}
 	defer api.Close()
-	list, cancel := context.WithTimeout(ctx, 2*askTime)
+	list, cancel := limits.With(ctx, 2*limits.Query)
 	defer cancel()
 	nodes, err := api.Nodes(list)
 	if err != nil {

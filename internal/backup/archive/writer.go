@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"filippo.io/age"
@@ -32,6 +33,18 @@ type Writer struct {
 	Store      store.Store
 	Recipients []string // public keys: age1…, ssh-ed25519 … or ssh-rsa …
 	Signer     Signer
+
+	// Resume, unless it is the zero value, is how far an earlier Write of the same manifest and content has come.
+	Resume Checkpoint
+	// Stored, if not nil, is called after each part.
+	Stored func(Checkpoint)
+}
+
+// Checkpoint describes an archive that has some of its parts. Each part is compressed and encrypted on its own.
+type Checkpoint struct {
+	Name  string `json:"name"`
+	Size  int64  `json:"size"` // of the content in those parts
+	Parts []Part `json:"parts"`
 }
 
 // ParseRecipients parses public keys, and checks that they can be used together. Its errors do not quote them, in case one is private.
@@ -72,6 +85,14 @@ func (w Writer) Write(ctx context.Context, m Manifest, content io.Reader) (Manif
 	var random [4]byte
 	rand.Read(random[:])
 	m.Format, m.Name, m.Time, m.Recipients, m.Size, m.Parts = Format, m.name(hex.EncodeToString(random[:])), m.Time.UTC(), w.Recipients, 0, nil
+	if w.Resume.Name != "" {
+		m.Name = w.Resume.Name
+		m.Size = w.Resume.Size
+		m.Parts = slices.Clone(w.Resume.Parts)
+		if _, err := io.CopyN(io.Discard, content, m.Size); err != nil {
+			return m, fmt.Errorf("continue %s: %w", m.Name, err)
+		}
+	}
 	switch {
 	case !m.named() || m.Time.IsZero():
 		return m, fmt.Errorf("%q is not a valid name for a backup", m.Name)
@@ -105,6 +126,12 @@ func (w Writer) writeParts(ctx context.Context, m *Manifest, recipients []age.Re
 		part.Grow(size + size/64)
 	}
 	for {
+		if _, err := content.Peek(1); errors.Is(err, io.EOF) && len(m.Parts) > 0 {
+			return nil
+		} else if err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+
 		part.Reset()
 		encrypter, err := age.Encrypt(&part, recipients...)
 		if err != nil {
@@ -120,10 +147,8 @@ func (w Writer) writeParts(ctx context.Context, m *Manifest, recipients []age.Re
 		}
 		m.Size += n
 		m.Parts = append(m.Parts, Part{int64(part.Len()), digest(part.Bytes())})
-		if _, err := content.Peek(1); errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
-			return err
+		if w.Stored != nil {
+			w.Stored(Checkpoint{Name: m.Name, Size: m.Size, Parts: slices.Clone(m.Parts)})
 		}
 	}
 }

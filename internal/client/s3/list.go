@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/url"
 	"strings"
@@ -44,9 +45,13 @@ func (c *Client) ListRange(ctx context.Context, prefix string, only Range) ([]Ob
 	all, err := c.list(ctx, "/"+bucket, below, prefix, only)
 	if errors.As(err, new(*StatusError)) || errors.As(err, new(finalError)) {
 		// A URL does not show whether the bucket is in its path or in its host name, and servers differ in how they reject the wrong guess.
-		if all, err := c.list(ctx, "/", path, prefix, only); err == nil {
+		all, second := c.list(ctx, "/", path, prefix, only)
+		if second == nil {
 			c.bucketHost.Store(true)
 			return all, nil
+		}
+		if errors.Is(err, fs.ErrNotExist) { // the server has taken the list for an object, so the second guess was right
+			return nil, second
 		}
 	}
 	return all, err

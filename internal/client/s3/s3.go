@@ -25,6 +25,7 @@ type Config struct {
 	URL         string
 	Region      string // default us-east-1
 	CA          []byte // certificates in PEM that are trusted in addition to the system's
+	Proxy       string // the URL of an HTTP proxy; by default that in the environment, if any
 	Credentials func(context.Context) (Credentials, error)
 }
 
@@ -37,7 +38,7 @@ type Client struct {
 	host        atomic.Value    // base.Host, or the AWS endpoint of the bucket's region
 	bucketHost  atomic.Bool     // the bucket has turned out to be in the host name
 	pauses      []time.Duration // before each retry
-	timeout     time.Duration   // of one attempt; 0: none
+	throttled   []time.Duration // the same if the server asks for fewer requests
 }
 
 // New returns a client. It sends no request.
@@ -49,6 +50,13 @@ func New(cfg Config) (*Client, error) {
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConnsPerHost, transport.DisableCompression = 64, true
+	if cfg.Proxy != "" {
+		proxy, err := url.Parse(cfg.Proxy)
+		if err != nil {
+			return nil, errors.New("the proxy is not a URL; expected http://HOST:PORT")
+		}
+		transport.Proxy = http.ProxyURL(proxy)
+	}
 	if len(cfg.CA) > 0 {
 		roots, err := x509.SystemCertPool()
 		if err != nil {
@@ -59,8 +67,9 @@ func New(cfg Config) (*Client, error) {
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: roots}
 	}
-	c := &Client{base: base, credentials: cfg.Credentials, timeout: 5 * time.Minute,
-		pauses: []time.Duration{200 * time.Millisecond, time.Second, 3 * time.Second},
+	c := &Client{base: base, credentials: cfg.Credentials,
+		throttled: []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 15 * time.Second, 30 * time.Second},
+		pauses:    []time.Duration{200 * time.Millisecond, time.Second, 3 * time.Second},
 		// A redirect would turn a PUT into a GET, and could send a session token to another host.
 		http: &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
 	c.host.Store(base.Host)
@@ -74,7 +83,7 @@ func (c *Client) String() string { return c.base.String() }
 // Close closes the connections that are not in use.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// Put uploads a file to the URL of cfg in one attempt, which only ctx limits.
+// Put uploads a file to the URL of cfg, in one request.
 func Put(ctx context.Context, cfg Config, file string) error {
 	c, err := New(cfg)
 	if err != nil {
@@ -86,7 +95,7 @@ func Put(ctx context.Context, cfg Config, file string) error {
 		return err
 	}
 	defer f.Close()
-	c.pauses, c.timeout = nil, 0
+	c.pauses = nil // the caller comes back later
 	return c.put(ctx, c.base.Path, f)
 }
 

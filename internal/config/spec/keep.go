@@ -44,7 +44,11 @@ type S3 struct {
 	Profile string `json:"profile,omitempty"`
 	// A PEM file with the CA of the server's certificate, if that is a private CA.
 	CAFile string `json:"caFile,omitempty"`
+	// The HTTP proxy through which the hosts reach the server, as http://HOST:PORT. Your own machine uses HTTPS_PROXY.
+	Proxy string `json:"proxy,omitempty"`
 }
+
+var proxyURL = regexp.MustCompile(`^https?://([A-Za-z0-9.-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?/?$`)
 
 var bucketURL = regexp.MustCompile(`^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[A-Za-z0-9_][A-Za-z0-9._-]*)*/?$`)
 
@@ -98,6 +102,9 @@ func validateBucket(r *report, at string, to *S3) {
 	}
 	if !dnsLabel.MatchString(strings.ToLower(to.Region)) {
 		r.bad(at+".region", "a name such as eu-central-1", "%s is not a region", shown(to.Region))
+	}
+	if to.Proxy != "" && !proxyURL.MatchString(to.Proxy) { // not shown either
+		r.bad(at+".proxy", "http://HOST:PORT, without a user or a password", "it is not a proxy URL")
 	}
 	if to.CredentialsFile == "" {
 		r.bad(at+".credentialsFile", "a file with an access key", "missing")

@@ -166,7 +166,7 @@ func onHost(to *spec.S3, credentials, ca string) *spec.S3 {
 	if to.CAFile == "" {
 		ca = ""
 	}
-	return &spec.S3{URL: to.URL, Region: to.Region, CredentialsFile: credentials, CAFile: ca}
+	return &spec.S3{URL: to.URL, Region: to.Region, CredentialsFile: credentials, CAFile: ca, Proxy: to.Proxy}
 }
 
 func asJSON(v any) []byte {
