@@ -3,6 +3,7 @@ package etcdadmin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -169,7 +170,11 @@ func (g *Guard) stream(ctx context.Context, at model.HostID, file string) (s etc
 	if err != nil {
 		return s, err
 	}
-	if s, err = c.SaveFile(ctx, file); err != nil {
+	s, err = streamUnlessSlow(ctx, c, file, g.canSpool(at))
+	if errors.Is(err, errSlowLink) {
+		s, err = g.spool(ctx, c, at, file)
+	}
+	if err != nil {
 		return s, err
 	}
 	s.Host = string(at)
