@@ -44,7 +44,8 @@ func (u *Upstream) Images(ctx context.Context, v Versions, arch, set string, nam
 			return got, err
 		}
 		// Releases of etcd are copied to the registry by hand, so one may be missing.
-		tell("checksum", img.ref(v)+" is not published; packing it from the binaries of that release", 0, 0)
+		tell("checksum", img.ref(v)+" is not published; packing it from the binaries of that release. "+
+			"A node that joins without quorate cannot pull it", 0, 0)
 		files, err := u.Fetch(ctx, v, arch, img.programs, progress)
 		if err != nil {
 			return nil, err

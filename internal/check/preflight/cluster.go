@@ -30,8 +30,9 @@ func (of Cluster) Run(ctx context.Context, measure bool) Report {
 	g := of.Seen.Goal
 	network := g.File.Spec.Network
 	daemons, _ := addon.Daemons(g.Artifacts.Manifest) // planning reports a manifest that cannot be read
-	return Run(ctx, of.targets(), Options{Layout: g.Layout, Measure: measure, Pods: network.PodCIDR,
-		Plugin:  Plugin{CNI: network.CNI, ProxyMode: network.ProxyMode, Daemons: daemons}.asObserved(of.Seen),
+	plugin := Plugin{CNI: network.CNI, ProxyMode: network.ProxyMode, Daemons: daemons}.asObserved(of.Seen)
+	plugin.otherRange = usesOtherRange(of.Seen, network.PodCIDR)
+	return Run(ctx, of.targets(), Options{Layout: g.Layout, Measure: measure, Pods: network.PodCIDR, Plugin: plugin,
 		Metrics: g.File.Spec.Addons.MetricsServer, Resolv: func(id model.HostID) string { return of.Seen.Facts[id].ResolvConf }})
 }
 

@@ -69,7 +69,10 @@ func firewalls(t Target, h Host, all []Target, o Options) (out finding.List) {
 			out.Addf(finding.Warning, "firewall", advice+strings.Join(commands, "; "), "%s", seen)
 		}
 	}
-	if !t.Roles.Node() {
+	if t.Roles.Node() && o.Plugin.otherRange {
+		advice = "allow traffic from and to your network plugin's pod range, which is not " + o.Pods + "; also, " + advice
+	}
+	if !t.Roles.Node() || o.Plugin.otherRange {
 		o.Pods = ""
 	}
 	if slices.Contains(h.firewalls, "ufw") {

@@ -3,6 +3,7 @@ package preflight
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -21,6 +22,7 @@ type Plugin struct {
 	CNI, ProxyMode string             // as in the cluster file
 	Daemons        []appsv1.DaemonSet // the DaemonSets in the manifest that quorate applies
 	running        string             // the plugin that the nodes are configured for, if it is a known one
+	otherRange     bool               // its pods have addresses outside the cluster file's pod CIDR
 	observed       []opening          // the traffic that it needs, judging by the nodes
 }
 
@@ -82,6 +84,26 @@ func (p Plugin) asObserved(ob *observe.Observation) Plugin {
 		}
 	}
 	return p
+}
+
+// podInterfaces get their addresses from the range that a plugin gives to pods.
+var podInterfaces = []string{"cilium_host", "tunl0", "vxlan.calico", "cni0", "flannel.1"}
+
+// usesOtherRange reports whether the nodes show that their plugin ignores the cluster's pod CIDR, as Cilium does by default.
+func usesOtherRange(ob *observe.Observation, podCIDR string) (other bool) {
+	for _, f := range ob.Facts {
+		for text, name := range f.Interfaces {
+			address, err := netip.ParseAddr(text)
+			if err != nil || address.IsLinkLocalUnicast() || !slices.Contains(podInterfaces, name) || !f.Up(model.Kubelet) {
+				continue
+			}
+			if slices.ContainsFunc(spec.Ranges(podCIDR), func(p netip.Prefix) bool { return p.Contains(address) }) {
+				return false
+			}
+			other = true
+		}
+	}
+	return other
 }
 
 // traffic returns what the nodes send to each other for the plugin, as far as that is known.

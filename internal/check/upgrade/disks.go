@@ -4,12 +4,12 @@ import (
 	"context"
 	_ "embed"
 	"strings"
-	"time"
 
 	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/util/finding"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 //go:embed v2keys.sh
@@ -22,7 +22,7 @@ const podsScript = `grep -lsE '^[^#]*(^|[ {,"])(serviceAccountName|secretName|cl
 
 // disks finds files on the hosts that would keep a new version from starting.
 func (l *checker) disks(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute) // an unresponsive host causes a warning instead of stalling the plan
+	ctx, cancel := limits.With(ctx, limits.Search) // an unresponsive host causes a warning instead of stalling the plan
 	defer cancel()
 	ids := l.ob.LoggedIn()
 	v2Ends, _ := l.firstWith("etcd", lacksV2)
@@ -49,6 +49,9 @@ func (l *checker) disks(ctx context.Context) {
 			case "v2":
 				v2Ends.note(finding.Error, "etcd", "migrate and delete these keys, or pin etcd 3.5 in artifacts.versions",
 					"etcd on %s has keys in its v2 store according to its last snapshot, and etcd 3.6 does not start with them", id)
+			case "v2-writes":
+				v2Ends.note(finding.Warning, "etcd", "stop their client, and check the member with `etcdutl check v2store` of etcd 3.5",
+					"the Raft log of etcd on %s appears to have writes to its v2 store, and etcd 3.6 does not start with v2 keys", id)
 			case "pod":
 				l.before(release.StrictStaticPods).note(finding.Warning, "pods", "use files on the host instead",
 					"the static pod %s on %s appears to reference an API object, which kubelets reject since 1.34", file, id)

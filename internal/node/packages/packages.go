@@ -5,13 +5,15 @@
 package packages
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
+	"errors"
 	"strings"
-	"time"
 
 	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 var (
@@ -21,9 +23,6 @@ var (
 	updateText string
 )
 
-// updateTimeout is long, because it would interrupt the package manager.
-const updateTimeout = 30 * time.Minute
-
 // State is how a host's packages relate to a version of Kubernetes.
 type State struct {
 	Version string
@@ -31,7 +30,12 @@ type State struct {
 	Stale   []string // those of them whose binaries have Version
 	Fix     string   // how to update the stale packages by hand
 	Backup  string   // the directory with the originals of the repository files that Update has edited
+
+	refreshKey string // how to replace the repository's signing key
 }
+
+// keyExpired is in update.sh's error for that case.
+const keyExpired = "signing key has expired"
 
 // Survey compares a host's packages with a version.
 func Survey(ctx context.Context, h host.Host, version string) (State, error) {
@@ -46,11 +50,14 @@ func Update(ctx context.Context, h host.Host, at layout.Layout, version string) 
 	if err != nil || len(before.Stale) == 0 {
 		return before, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, updateTimeout)
+	ctx, cancel := limits.With(ctx, limits.Packages)
 	defer cancel()
 	reply, err := host.Query(ctx, h, host.Script{What: "update packages", Text: at.Script(surveyText + updateText), Args: []string{version},
 		Unit: "packages"})
 	before.Backup = reply.Text("kept")
+	if exit, is := errors.AsType[*host.ExitError](err); is && strings.Contains(exit.Stderr, keyExpired) {
+		before.Fix = before.refreshKey + "; then " + before.Fix
+	}
 	return before, err
 }
 
@@ -59,6 +66,7 @@ func parse(reply host.Reply, version string) State {
 	if len(s.Stale) == 0 {
 		return s
 	}
+	s.refreshKey = cmp.Or(reply.Text("key"), "download the current key as Kubernetes' installation guide describes")
 	if reply.Text("minors") == "" {
 		s.Fix = "make sure that one of the host's package repositories has " + version + "; then "
 	}

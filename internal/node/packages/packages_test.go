@@ -1,6 +1,7 @@
 package packages
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"regexp"
@@ -91,4 +92,38 @@ func TestFailedUpdateChangesNothing(t *testing.T) {
 		s.sh(quoted[1])
 	}
 	testenv.Contains(t, s.sh(dpkgStatus+"; cat systemd/kubelet.service"), "hold ok installed 1.34.3", "Nice=1")
+}
+
+// expiredKey is an apt-get whose copy of the repository's key has expired.
+const expiredKey = `#!/bin/sh
+case " $* " in
+*" update "*) echo "W: GPG error: https://packages.example/core:/stable:/v1.34/deb InRelease: signatures were invalid: EXPKEYSIG 0123" ;;
+*) echo "E: Version '1.34.3-*' for 'kubelet' was not found" ;;
+esac
+exit 100
+`
+
+func TestExpiredKeyIsExplained(t *testing.T) {
+	testenv.Binary(t, "apt-get")
+	const url = "https://packages.example/core:/stable:/v1.33/deb/"
+	for file, source := range map[string]string{
+		"k.list": "deb [signed-by=/keys/k.gpg] " + url + " /\n",
+		"k.sources": "Types: deb\nURIs: https://other.example\nSuites: /\nSigned-By: /keys/other.gpg\n\n" +
+			"Types: deb\nURIs: " + url + "\nSuites: /\nSigned-By: /keys/k.gpg\n",
+	} {
+		s := newSandbox(t, "apt")
+		s.sh("cp kubelet-v1.34.3 bin/kubelet; rm etc/apt/sources.list.d/* tools/apt-get")
+		testenv.WriteFile(t, s.dir+"/etc/apt/sources.list.d/"+file, source, 0o644)
+		testenv.WriteFile(t, s.dir+"/tools/apt-get", expiredKey, 0o755)
+
+		_, err := s.script(updateText, "v1.34.3")
+
+		exit, failed := errors.AsType[*exec.ExitError](err)
+		if !failed {
+			t.Fatalf("%s: %v", file, err)
+		}
+		testenv.Contains(t, string(exit.Stderr), keyExpired)
+		testenv.Contains(t, testenv.Must(s.script("frame_end", "v1.34.3")).refreshKey,
+			"https://packages.example/core:/stable:/v1.34/deb/Release.key", "gpg --dearmor --yes -o /keys/k.gpg")
+	}
 }

@@ -34,11 +34,24 @@ done
 
 # pkgs.k8s.io has a repository for each minor version, below core:/stable:/. Some mirrors omit the colons.
 path='core:?/stable:?/v'
+# find_keyring FILE...: sets $url and $keyring, if the repository has a keyring of its own.
+url= keyring=
+find_keyring() {
+	file=$(grep -lsE "^[^#]*$path$newest/" "$@" | head -n 1)
+	[ -n "$file" ] || return 0
+	line=$(grep -E "^[^#]*$path$newest/" "$file" | head -n 1)
+	url=$(echo "$line" | grep -oE "https?://[A-Za-z0-9./:_-]*$path")$minor/deb
+	case $file in
+	*.sources) keyring=$(awk -v RS= -v path="$path" '$0 ~ path' "$file" | sed -nE 's,^Signed-By: *(/[A-Za-z0-9./_-]+) *$,\1,Ip' | head -n 1) ;;
+	*) keyring=$(echo "$line" | sed -nE 's,.*signed-by=(/[A-Za-z0-9./_-]+)[] ].*,\1,p') ;;
+	esac
+}
 if [ -n "$stale" ]; then
 	set -- /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources
 	[ $manager = apt-get ] || set -- /etc/yum.repos.d/*.repo
 	minors=$(sed -nE "s,^[^#]*$path(1\.[0-9]+)/.*,\1,p" "$@" 2>/dev/null | sort -V)
 	newest=$(echo "$minors" | tail -n 1)
+	[ $manager = dnf ] || find_keyring "$@"
 	echo "$minors" | grep -qxF "$minor" || repositories=$(grep -lsE "^[^#]*$path$newest/" "$@")
 fi
 
@@ -68,6 +81,11 @@ hold_commands() {
 frame other; echo $other
 frame stale; echo $stale
 frame minors; echo $minors
+frame key
+case $url:$keyring in
+http*:*.asc) echo "download $url/Release.key to $keyring" ;;
+http*:*.gpg) echo "download $url/Release.key, and run \`gpg --dearmor --yes -o $keyring Release.key\`" ;;
+esac
 frame commands
 if [ -n "$stale" ]; then
 	switch_commands

@@ -27,6 +27,10 @@ if [ $status = 0 ] || { [ $manager = apt-get ] && [ "$(apt-mark showhold $held |
 		sleep 5
 	done
 fi
+# A host keeps the copy of a repository's key that it has downloaded, although upstream extends the key before it expires.
+if [ $status != 0 ] && echo "$output" | grep -E "$path" | grep -qE 'EXPKEYSIG|KEYEXPIRED|Expired on'; then
+	fail "its copy of the Kubernetes repository's signing key has expired"
+fi
 [ $status = 0 ] || fail "$(echo "$output" | grep -m 1 -E '^(E: |Error: |W: Failed)' || echo "$output")"
 frame kept
 [ -z "$repositories" ] || echo "$kept"
