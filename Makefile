@@ -19,7 +19,7 @@ QUORATE := bin/quorate
 
 .DEFAULT_GOAL := help
 .PHONY: help setup build artifacts image demo demo-down soak drill lint bench bench-faults bench-lb bench-vip recordings versions release clean
-.PHONY: site pictures testsum test test-changed test-stale test-all test-release test-search scenario scenarios unproven stale-warning
+.PHONY: install site pictures testsum test test-changed test-stale test-all test-release test-search scenario scenarios unproven stale-warning
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -27,8 +27,13 @@ help: ## list the targets
 setup: ## install missing prerequisites for building, testing and labs (root, apt)
 	@hack/setup.sh $(SETUP_FOR)
 
-build: ## build bin/quorate and bin/quorate-lb
-	@GOGC=400 go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
+build: ## build bin/quorate, and bin/quorate-lb, which runs only on Linux
+	@GOGC=400 go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/quorate
+	@GOGC=400 GOOS=linux go build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/quorate-lb
+
+PREFIX ?= $(HOME)/.local
+install: ## install quorate in PREFIX=~/.local, with the binaries for Linux hosts of both architectures
+	@hack/install.sh '$(PREFIX)' '$(LDFLAGS)'
 
 # The unit tests use the version of the quick scenarios, even if the demo has left parts of a newer one in the store.
 export QUORATE_TEST_KUBERNETES ?= v1.34.3

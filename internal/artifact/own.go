@@ -71,12 +71,12 @@ func ourProgram() (string, error) {
 
 // notForHosts explains how to get a binary that runs on hosts: go install uses cgo whenever gcc is available.
 func notForHosts(beside, name string, err error) error {
-	return fmt.Errorf("%s: %w; next: put %s from a release there, or run CGO_ENABLED=0 go install ./cmd/... in quorate's source tree",
+	return fmt.Errorf("%s: %w; next: put %s from a release there, or run make install in quorate's source tree",
 		beside, err, name)
 }
 
 func notBeside(beside, name, at string) error {
-	return fmt.Errorf("%s does not exist: it ships with quorate; next: put %s from the same release next to %s, or run make build",
+	return fmt.Errorf("%s does not exist: it ships with quorate; next: put %s from the same release next to %s, or run make install",
 		beside, name, at)
 }
 
