@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // vmsThatFit is how many of a control plane node and a worker are VMs; the other is a container. An emulated VM needs two cores, or
@@ -30,6 +31,32 @@ func testMachinesAdopted(t *testing.T, c *cluster) {
 	c.foreign(t, "kubeadm.sh", "cp1", "w1")
 	c.adopt(t)
 	c.servesAnotherName(t)
+}
+
+// testAdoptedMachineLife upgrades, restores and reboots a control plane node on cgroup v2 that plain kubeadm created.
+func testAdoptedMachineLife(t *testing.T, c *cluster) {
+	const bootID = `cat /proc/sys/kernel/random/boot_id`
+	testenv.Contains(t, c.on(t, "cp1", `stat -f -c %T /sys/fs/cgroup`), "cgroup2fs")
+	fetchVersion(t, upgradeTo)
+	c.foreign(t, "kubeadm.sh", "cp1")
+	c.adopt(t)
+
+	c.version(t, upgradeTo)
+	c.apply(t, "--accept-outage").want(t, 0)
+	c.runsVersion(t, "cp1", upgradeTo)
+	c.nothingToDo(t)
+
+	c.restoresInPlace(t, "cp1")
+	c.converge(t)
+
+	before := c.on(t, "cp1", bootID)
+	c.roll(t, "cp1", "--reboot", "always", "--accept-outage").want(t, 0)
+	if c.on(t, "cp1", bootID) == before {
+		t.Error("cp1 has not rebooted")
+	}
+	c.byHand(t, "get", "configmap", "earlier")
+	c.byHand(t, "wait", "--for=condition=Ready", "node/cp1")
+	c.nothingToDo(t)
 }
 
 // servesAnotherName adds a name to the API servers' certificates.
