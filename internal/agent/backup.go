@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,6 +57,19 @@ func (p partialUpload) isCurrent() bool {
 		gap = resumeGapAfterError
 	}
 	return p.Name != "" && time.Since(p.Begun).Abs() < resumeTime && time.Since(p.Last).Abs() < gap
+}
+
+// saveCheckpoint fails only if an earlier checkpoint remains on disk. Otherwise a full disk must not stop a backup.
+func (r *round) saveCheckpoint(p *partialUpload, c archive.Checkpoint) error {
+	saved := *p
+	*p = partialUpload{Checkpoint: c, Begun: cmp.Or(p.Begun, time.Now()), Last: time.Now()}
+
+	err := writeJSON(r.at.Own.Keep.Uploads, r.uploads)
+	if err != nil && saved.Name == "" {
+		*p = saved
+		return nil
+	}
+	return err
 }
 
 func (r *round) readUploads() {

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"strings"
-	"time"
 
 	"quorate.dev/quorate/internal/backup/archive"
 	"quorate.dev/quorate/internal/backup/store"
@@ -66,10 +65,7 @@ func (r *round) upload(ctx context.Context, m archive.Manifest, content io.Reade
 		w.Store = client
 		if partial != nil {
 			w.Resume = partial.Checkpoint
-			w.Stored = func(c archive.Checkpoint) {
-				*partial = partialUpload{Checkpoint: c, Begun: cmp.Or(partial.Begun, time.Now()), Last: time.Now()}
-				_ = writeJSON(r.at.Own.Keep.Uploads, r.uploads) // or the next run sends this part again
-			}
+			w.Stored = func(c archive.Checkpoint) error { return r.saveCheckpoint(partial, c) }
 		}
 	}
 	if err := r.sameStorage(); err != nil {

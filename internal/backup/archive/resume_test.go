@@ -33,7 +33,10 @@ func TestInterruptedWriteSendsNoPartTwice(t *testing.T) {
 	slow := &oneObjectPerRun{Store: c.Store}
 	w := c.Writer(t, archive.Snapshot)
 	w.Store = slow
-	w.Stored = func(at archive.Checkpoint) { w.Resume = at }
+	w.Stored = func(at archive.Checkpoint) error {
+		w.Resume = at
+		return nil
+	}
 
 	m, err := w.Write(t.Context(), snapshot, bytes.NewReader(want))
 	for run := 0; err != nil && run < 10; run++ {

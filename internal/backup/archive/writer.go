@@ -36,8 +36,9 @@ type Writer struct {
 
 	// Resume, unless it is the zero value, is how far an earlier Write of the same manifest and content has come.
 	Resume Checkpoint
-	// Stored, if not nil, is called after each part.
-	Stored func(Checkpoint)
+	// Stored, if not nil, is called after each part. If it fails, so does Write, because resuming from an earlier checkpoint would
+	// overwrite the parts of a complete archive.
+	Stored func(Checkpoint) error
 }
 
 // Checkpoint describes an archive that has some of its parts. Each part is compressed and encrypted on its own.
@@ -147,8 +148,11 @@ func (w Writer) writeParts(ctx context.Context, m *Manifest, recipients []age.Re
 		}
 		m.Size += n
 		m.Parts = append(m.Parts, Part{int64(part.Len()), digest(part.Bytes())})
-		if w.Stored != nil {
-			w.Stored(Checkpoint{Name: m.Name, Size: m.Size, Parts: slices.Clone(m.Parts)})
+		if w.Stored == nil {
+			continue
+		}
+		if err := w.Stored(Checkpoint{Name: m.Name, Size: m.Size, Parts: slices.Clone(m.Parts)}); err != nil {
+			return err
 		}
 	}
 }

@@ -257,7 +257,7 @@ func (m *Machine) change(b *backend, to State, reason string, now time.Time) {
 	stands := b.down != nil && b.down.stands
 	ends := b.down != nil && b.down.ends
 	hung := b.down != nil && b.down.hung
-	silent := b.down != nil && b.down.settle
+	silent := b.down != nil && (b.down.settle || m.settings.ResetDelay > 0)
 	b.down = nil
 	if b.state != to {
 		b.extra = m.extraTime(now)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"quorate.dev/quorate/internal/util/limits"
 )
 
 // Bastions lets hosts share logins to their jump hosts. With one login per host, sshd would drop most of them: by default, it starts
@@ -130,9 +132,24 @@ func loginToJump(ctx context.Context, c Config) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	begun := limits.Now()
 	j, err := login(ctx, jc)
+	if err == nil && limits.Since(begun) > farLogin {
+		go func() {
+			if s, err := j.client.NewSession(); err == nil {
+				_ = s.Run(noDelayCommand) // the jump host need not allow it
+			}
+		}()
+	}
 	return j, jc.hint(err)
 }
+
+// sshd and an ssh master turn Nagle's algorithm off only for a connection that has run a command. Until then, each small message waits
+// for the acknowledgement of the one before, which can triple the time of a query. That matters if the login has taken farLogin.
+const (
+	noDelayCommand = "true"
+	farLogin       = 400 * time.Millisecond
+)
 
 // await waits for the login. Its error names the host that started it, so each of the others gets a copy with its own name.
 func (b *bastion) await(ctx context.Context, c Config) error {

@@ -60,9 +60,12 @@ type Config struct {
 
 	sudoPassword string // from SudoPasswordFile or a prompt, once sudo has been tried
 
-	noPrompt bool   // ssh has prompted for this host in vain
-	via      bool   // this is a jump host
-	of       string // the host in the cluster file that this connection is for
+	only     selection  // of the attempts to log in
+	worked   string     // the attempt that has worked in this run
+	cache    loginCache // where that is noted
+	noPrompt bool       // ssh has prompted for this host in vain
+	via      bool       // this is a jump host
+	of       string     // the host in the cluster file that this connection is for
 	own      sshSettings
 	test     testConfig
 }

@@ -97,17 +97,8 @@ func (k *hostKeys) algorithms(addr string) ([]string, error) {
 
 // check is the ssh.HostKeyCallback.
 func (k *hostKeys) check(addr string, remote net.Addr, key ssh.PublicKey) error {
-	var bad *knownhosts.KeyError
-	if own := k.cfg.own.standsFor; own != "" { // a name in the SSH configuration may belong to a host of another cluster
-		for _, port := range []string{"22", strconv.Itoa(k.cfg.Port)} {
-			recorded := net.JoinHostPort(own, port)
-			if err := k.lookup(recorded, remote, key); recorded != addr && errors.As(err, &bad) && len(bad.Want) > 0 {
-				return fmt.Errorf("%w: %s is not the machine whose key is recorded for %s", errHostKey, addr, own)
-			}
-		}
-	}
-
 	err := k.lookup(addr, remote, key)
+	var bad *knownhosts.KeyError
 	if !errors.As(err, &bad) || len(bad.Want) > 0 {
 		return err
 	}
@@ -138,6 +129,28 @@ func (k *hostKeys) check(addr string, remote net.Addr, key ssh.PublicKey) error 
 		return fmt.Errorf("%w: key %s of %s was not accepted", errHostKey, fingerprint, addr)
 	}
 	return k.record(addr, key)
+}
+
+// recordedAddress returns the entry in known_hosts for the address that an inferred route stands for, or "" if there is none.
+func (c Config) recordedAddress() (string, error) {
+	k, err := newHostKeys(c)
+	if err != nil {
+		return "", err
+	}
+	db, err := k.read()
+	if err != nil {
+		return "", err
+	}
+
+	for _, port := range []string{strconv.Itoa(c.Port), "22"} {
+		address := net.JoinHostPort(c.own.standsFor, port)
+		for _, key := range db.HostKeys(address) {
+			if !key.Cert { // a CA signs the keys of many hosts
+				return address, nil
+			}
+		}
+	}
+	return "", nil
 }
 
 // knownPreviously reports whether a key is the one that known_hosts has for the host's previous address.

@@ -66,21 +66,23 @@ func login(ctx context.Context, c Config) (*conn, error) {
 	defer holdProxyJump(c)()
 
 	all := attempts(c, usual, excluded)
-	if _, failed := c.Passwords.exhausted.Load(c.routeKey()); failed { // a run tries a host again and again
-		all = slices.DeleteFunc(all, func(a attempt) bool { return a.lastResort && !usual.isEmpty() })
-		c.noPrompt = true
-	}
 	cache := loginCacheOf(c)
+	worked := cmp.Or(c.worked, cache.read())
+	_, c.noPrompt = c.Passwords.exhausted.Load(c.routeKey()) // a run tries a host again and again
+	selected := lists.Where(startingWith(worked, all), func(a attempt) bool {
+		if !a.lastResort || a.name == worked {
+			return c.only != lastResorts
+		}
+		return c.only != ordinaryAttempts && (!c.noPrompt || usual.isEmpty())
+	})
 
 	var refusals []error
-	for _, a := range startingWith(cache.read(), all) {
+	allRefused := c.only != ordinaryAttempts
+	for _, a := range selected {
 		n, err := a.try(ctx, c)
-		if err == nil && a.name == all[0].name {
-			cache.write("")
-			return n, nil
-		}
 		if err == nil {
-			cache.write(a.name)
+			n.noteLogin(a, all, cache)
+			c.Passwords.exhausted.Delete(c.routeKey())
 			return n, nil
 		}
 
@@ -91,15 +93,48 @@ func login(ctx context.Context, c Config) (*conn, error) {
 		if !a.lastResort || len(refusals) == 0 { // or it would only repeat the first errors
 			refusals = append(refusals, err)
 		}
+		allRefused = allRefused && isRefused
 		limits.Progressed(ctx)
 	}
 
-	c.Passwords.exhausted.Store(c.routeKey(), true)
-	if usual.isEmpty() {
-		refusals = append(refusals, Errorf(c.Name, "no key to log in with: set ssh.keyFile, or start an agent and run ssh-add; or set %s",
-			c.passwordKey()))
+	if allRefused {
+		c.Passwords.exhausted.Store(c.routeKey(), true)
+	}
+	if usual.isEmpty() || len(refusals) == 0 {
+		refusals = append(refusals, c.noCredentials())
 	}
 	return nil, refused(c, refusals)
+}
+
+// selection restricts the attempts. The one that has worked before counts as ordinary.
+type selection int
+
+const (
+	allAttempts selection = iota
+	ordinaryAttempts
+	lastResorts
+)
+
+// noteLogin makes later logins, of this run and of others, begin with an attempt.
+func (c *conn) noteLogin(worked attempt, all []attempt, cache loginCache) {
+	c.cfg.only = allAttempts
+	c.cfg.noPrompt = false
+	c.cfg.worked = worked.name
+	c.cfg.cache = cmp.Or(c.cfg.cache, cache)
+
+	if worked.name == all[0].name {
+		cache.write("")
+	} else {
+		cache.write(worked.name)
+	}
+}
+
+func (c Config) noCredentials() error {
+	fix := "or set " + c.passwordKey()
+	if c.own.standsFor != "" && c.own.standsFor != c.Address {
+		fix = "for " + c.passwordKey() + " to be sent to this name, set address: " + c.own.name
+	}
+	return Errorf(c.Name, "%w", refusal{errors.New("no key to log in with: set ssh.keyFile, or start an agent and run ssh-add; " + fix)})
 }
 
 func startingWith(name string, all []attempt) []attempt {

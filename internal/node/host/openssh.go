@@ -98,12 +98,16 @@ func loginWithSSH(ctx context.Context, c Config) (*conn, error) {
 	}
 	target := []string{"-l", c.User, "-p", strconv.Itoa(c.Port), "-o", "StrictHostKeyChecking=" + checking}
 	if c.own.borrowed {
-		target = append(target, "-o", "HostName="+c.Address, "-o", "HostKeyAlias="+knownhosts.Normalize(c.addr()))
+		target = append(target, "-o", "HostName="+c.Address)
+	}
+	hasOwnIdentity := c.own.borrowed || c.own.recorded != ""
+	if hasOwnIdentity {
+		target = append(target, "-o", "HostKeyAlias="+knownhosts.Normalize(c.shown()))
 	}
 	args := func(options ...string) []string { return sshArgs(c.own.name, slices.Concat(target, options)...) }
 
-	// The ControlPath of another host's settings may lead to that host.
-	if !c.own.borrowed {
+	// The ControlPath of inferred settings may lead to another machine.
+	if !hasOwnIdentity {
 		if n, err := useMaster(c, ownMasterSocket(ctx, args("-T", "-G"))); err == nil {
 			return n, nil
 		}

@@ -59,8 +59,14 @@ func joinProxyJump(c Config) (b *bastion, leave func()) {
 		}
 
 		_, c.noPrompt = c.Passwords.exhausted.Load(c.own.jump)
+		begun := limits.Now()
 		dir, err := startMaster(ctx, c, func(options ...string) []string { return jumpArgs(c.own.jump, options...) })
 		b.dir = dir
+		if err == nil && limits.Since(begun) > farLogin {
+			options := []string{"-n", "-T", "-a", "-x", "-S", masterSocket(dir), "-o", "ClearAllForwardings=yes"}
+			cmd := exec.CommandContext(ctx, "ssh", append(jumpArgs(c.own.jump, options...), noDelayCommand)...)
+			go func() { _ = cmd.Run() }() // the jump host need not allow it
+		}
 		if errors.As(err, new(refusal)) { // each host would repeat it
 			b.err = err
 			c.Passwords.exhausted.Store(c.own.jump, true)

@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net"
 	"net/netip"
@@ -199,47 +200,61 @@ const (
 	byInference = "with inferred settings"
 )
 
-// loginByAny logs in by the first route that works, beginning with the one that has worked before.
+// loginByAny logs in by the plain route, or else by the inferred one. Once only that has worked, it is the only one.
 func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 	if len(routes) == 1 {
 		return loginBy(ctx, routes[0])
 	}
 
-	first, second := routes[0], routes[1]
-	firstName, secondName := byAddress, byInference
-	cache := loginCacheOf(first, second)
+	plain, inferred := routes[0], routes[1]
+	samePath := plain.addr() == inferred.addr() && plain.own.jump+plain.own.command == inferred.own.jump+inferred.own.command
+	cache := loginCacheOf(plain, inferred)
 	worked := cache.read()
+
 	if worked == byInference {
-		first, second = second, first
-		firstName, secondName = secondName, firstName
+		n, err := loginBy(ctx, inferred)
+		if samePath && errors.As(err, new(refusal)) { // on another path, the address may be that of another machine
+			cache.write("")
+		}
+		if e, is := errors.AsType[*Error](err); is && !samePath {
+			with := *e
+			with.Err = fmt.Errorf("%w; to try %s directly, delete %s", e.Err, plain.Address, cache)
+			return nil, &with
+		}
+		return n, err
 	}
 
 	// A host that is down must not take twice as long to report, so the second route's port is tested meanwhile.
-	samePath := first.addr() == second.addr() && first.own.jump+first.own.command == second.own.jump+second.own.command
-	isOpen := sync.OnceValue(func() bool { return samePath || second.mayAccept(ctx) })
+	isOpen := sync.OnceValue(func() bool { return samePath || inferred.mayAccept(ctx) })
 	defer time.AfterFunc(headStart, func() { isOpen() }).Stop()
 
-	n, err := loginBy(ctx, first)
-	if err == nil {
-		cache.write(firstName)
-		return n, nil
-	}
+	// Prompts and further keys can wait until both routes have been tried.
+	plain.only = ordinaryAttempts
+	n, err := loginBy(ctx, plain)
 	isUnreachable := errors.Is(err, ErrUnreachable)
-	isFinal := samePath && isUnreachable
-	if isFinal || ctx.Err() != nil || !isOpen() {
-		return nil, err
+	isDown := samePath && isUnreachable
+	if err != nil && !isDown && ctx.Err() == nil && isOpen() {
+		limits.Progressed(ctx)
+		other, otherErr := loginBy(ctx, inferred)
+		if otherErr == nil {
+			cache.write(byInference)
+			return other, nil
+		}
+		if isMoreTelling := worked == "" && isUnreachable && (inferred.own.proxied() || !errors.Is(otherErr, ErrUnreachable)); isMoreTelling {
+			return nil, otherErr
+		}
 	}
 
-	limits.Progressed(ctx)
-	n, other := loginBy(ctx, second)
-	if other == nil {
-		cache.write(secondName)
-		return n, nil
+	if errors.As(err, new(refusal)) {
+		plain.only = lastResorts
+		if last, lastErr := loginBy(ctx, plain); lastErr == nil {
+			n, err = last, nil
+		}
 	}
-	if isMoreTelling := worked == "" && isUnreachable && (second.own.proxied() || !errors.Is(other, ErrUnreachable)); isMoreTelling {
-		return nil, other
+	if err == nil {
+		cache.write(byAddress)
 	}
-	return nil, err
+	return n, err
 }
 
 // mayAccept is false if a host is reached directly, and its SSH port does not accept a connection.
@@ -254,7 +269,13 @@ func (c Config) mayAccept(ctx context.Context) bool {
 	return err == nil && raw.Close() == nil
 }
 
-func loginBy(ctx context.Context, c Config) (*conn, error) {
+func loginBy(ctx context.Context, c Config) (_ *conn, err error) {
+	if c.own.standsFor != "" {
+		if c.own.recorded, err = c.recordedAddress(); err != nil {
+			return nil, err
+		}
+	}
+
 	begun := limits.Now()
 	n, err := login(ctx, c)
 

@@ -109,6 +109,9 @@ func (h *sshHost) establish(ctx context.Context) (*conn, error) {
 		err := c.becomeRoot(ctx)
 		h.sudo.stop()
 		if err != nil {
+			if !errors.Is(err, ErrUnreachable) && ctx.Err() == nil {
+				c.cfg.cache.write("") // root may work next time
+			}
 			c.close()
 			return nil, c.cfg.hint(err)
 		}

@@ -37,6 +37,7 @@ type sshSettings struct {
 	identitiesOnly bool   // IdentitiesOnly
 	typed          string // the name for the token %n, if it is not the one in the cluster file
 	borrowed       bool   // these settings are applied to another address than their HostName
+	recorded       string // the entry in known_hosts for standsFor, which identifies the machine whatever its name
 	standsFor      string // the host's address in the cluster file, if these settings were inferred from another name
 }
 
@@ -250,6 +251,9 @@ func (c Config) local(name string) (string, error) {
 
 // shown returns the address under which the host's key is recorded in known_hosts.
 func (c Config) shown() string {
+	if c.own.recorded != "" {
+		return c.own.recorded
+	}
 	if c.own.alias != "" {
 		return net.JoinHostPort(c.own.alias, "22")
 	}

@@ -25,6 +25,7 @@ type throttle struct {
 
 	batch, left int
 	idle        time.Duration      // the shortest round trip
+	floor       time.Duration      // how long a round trip has taken even with the smallest batch
 	hasQueued   bool               // a round trip has been noticeably longer
 	pending     chan time.Duration // receives the duration of the round trip that follows the previous batch
 }
@@ -65,8 +66,12 @@ func (t *throttle) adjust(took time.Duration) {
 		t.idle = took
 	}
 
+	if t.batch == minBatch { // Nagle's algorithm on a jump host can add a round trip in each direction, however little is sent
+		t.floor = max(t.floor, min(took, 3*t.idle))
+	}
+
 	// A round trip shows the effect of the batch before the last, so a full correction would oscillate.
-	target := max(t.idle+maxQueueing, minTarget)
+	target := max(max(t.idle, t.floor)+maxQueueing, minTarget)
 	change := min(max(math.Sqrt(float64(target)/float64(took)), 0.5), 2)
 	t.hasQueued = t.hasQueued || took > t.idle+maxQueueing/4
 	if !t.hasQueued { // on a long, fast link, that change would take many round trips to fill it

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,18 +51,27 @@ func TestUploadsFillTheLinkButNotItsQueue(t *testing.T) {
 		roundTrip time.Duration
 		uploads   int
 		queue     time.Duration
+		nagle     time.Duration // added to each round trip but the first
 	}{
-		"a VPN":                {10, 100 * time.Millisecond, 1, 400 * time.Millisecond},
-		"four uploads on it":   {10, 100 * time.Millisecond, 4, 500 * time.Millisecond},
-		"a phone":              {1, 300 * time.Millisecond, 1, 1500 * time.Millisecond},
-		"another continent":    {100, 200 * time.Millisecond, 1, 600 * time.Millisecond},
-		"the same data center": {1000, time.Millisecond, 4, 400 * time.Millisecond},
+		"a VPN":                  {10, 100 * time.Millisecond, 1, 400 * time.Millisecond, 0},
+		"four uploads on it":     {10, 100 * time.Millisecond, 4, 500 * time.Millisecond, 0},
+		"a jump host with Nagle": {10, 100 * time.Millisecond, 1, 800 * time.Millisecond, 150 * time.Millisecond},
+		"a phone":                {1, 300 * time.Millisecond, 1, 1500 * time.Millisecond, 0},
+		"another continent":      {100, 200 * time.Millisecond, 1, 600 * time.Millisecond, 0},
+		"the same data center":   {1000, time.Millisecond, 4, 400 * time.Millisecond, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				const ideal = 30 * time.Second
+				const ideal = time.Minute
 				link := &bottleneck{rate: c.mbit * 1e6 / 8, delay: c.roundTrip}
-				roundTrip := func() { time.Sleep(time.Until(link.send(0))) }
+				var trips atomic.Int32
+				roundTrip := func() {
+					end := link.send(0)
+					if trips.Add(1) > 1 {
+						end = end.Add(c.nagle)
+					}
+					time.Sleep(time.Until(end))
+				}
 				each := int64(link.rate*ideal.Seconds()) / int64(c.uploads)
 
 				begun := time.Now()

@@ -35,7 +35,7 @@ while [ -n "$watch" ] && await "$silence"; do
 	before=$now silence=$3
 	# Docker prints nothing while a layer downloads, and containerd shows nothing while it unpacks one.
 	[ -z "$dockershim" ] || break
-	until echo "$before" | grep -q '^layer-'; do
+	until echo "$before" | grep -qE '^(layer|config|manifest|index)-'; do
 		await 2 && before=$(content) || break 2
 	done
 done
