@@ -232,6 +232,7 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 	plain.only = ordinaryAttempts
 	n, err := loginBy(ctx, plain)
 	isUnreachable := errors.Is(err, ErrUnreachable)
+	isRefused := errors.As(err, new(refusal))
 	isDown := samePath && isUnreachable
 	if err != nil && !isDown && ctx.Err() == nil && isOpen() {
 		limits.Progressed(ctx)
@@ -240,12 +241,16 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 			cache.write(byInference)
 			return other, nil
 		}
-		if isMoreTelling := worked == "" && isUnreachable && (inferred.own.proxied() || !errors.Is(otherErr, ErrUnreachable)); isMoreTelling {
-			return nil, otherErr
+
+		// At first contact, the route that the user has configured says more about what is wrong.
+		reachedServer := !errors.Is(otherErr, ErrUnreachable)
+		isTelling := reachedServer || (isUnreachable && inferred.own.proxied())
+		if worked == "" && (isUnreachable || isRefused) && isTelling {
+			err = otherErr
 		}
 	}
 
-	if errors.As(err, new(refusal)) {
+	if isRefused {
 		plain.only = lastResorts
 		if last, lastErr := loginBy(ctx, plain); lastErr == nil {
 			n, err = last, nil
