@@ -48,7 +48,8 @@ func attempts(c Config, usual offer, excluded []ssh.Signer) (all []attempt) {
 	}
 
 	all = slices.DeleteFunc(all, func(a attempt) bool { return a.with.isEmpty() })
-	if c.own.name != "" && !c.via && c.KeyFile+c.PasswordFile+c.KnownHostsFile+c.Jump == "" {
+	fileHasSettings := c.KeyFile+c.PasswordFile+c.KnownHostsFile+c.Jump != "" || c.own.passwordWithheld
+	if c.own.name != "" && !c.via && !fileHasSettings {
 		all = append(all, attempt{name: "with ssh", user: users[len(users)-1], ssh: true, lastResort: true})
 	}
 	return all
@@ -129,12 +130,14 @@ func (c *conn) noteLogin(worked attempt, all []attempt, cache loginCache) {
 	}
 }
 
+var errNoKey = errors.New("no key to log in with")
+
 func (c Config) noCredentials() error {
 	fix := "or set " + c.passwordKey()
 	if c.own.standsFor != "" && c.own.standsFor != c.Address {
 		fix = "for " + c.passwordKey() + " to be sent to this name, set address: " + c.own.name
 	}
-	return Errorf(c.Name, "%w", refusal{errors.New("no key to log in with: set ssh.keyFile, or start an agent and run ssh-add; " + fix)})
+	return Errorf(c.Name, "%w", refusal{fmt.Errorf("%w: set ssh.keyFile, or start an agent and run ssh-add; %s", errNoKey, fix)})
 }
 
 func startingWith(name string, all []attempt) []attempt {

@@ -100,7 +100,8 @@ func loginWithSSH(ctx context.Context, c Config) (*conn, error) {
 	if c.own.borrowed {
 		target = append(target, "-o", "HostName="+c.Address)
 	}
-	hasOwnIdentity := c.own.borrowed || c.own.recorded != ""
+	sshChecksSameKey := c.own.recorded == "" || (c.own.recorded == c.addr() && c.own.alias == "")
+	hasOwnIdentity := c.own.borrowed || !sshChecksSameKey
 	if hasOwnIdentity {
 		target = append(target, "-o", "HostKeyAlias="+knownhosts.Normalize(c.shown()))
 	}

@@ -187,3 +187,27 @@ func TestPromptsCountAgainstNoLimit(t *testing.T) {
 		}
 	})
 }
+
+// ssh asks for the passphrase of a key, and the person takes longer to answer than a login may.
+func TestSSHMayPrompt(t *testing.T) {
+	const limit = 3 * time.Second
+	s := startSSHD(t)
+	testenv.Run(t, exec.Command("ssh-keygen", "-p", "-a", "1", "-N", "open sesame", "-f", s.key))
+	home(t, fmt.Sprintf("Host cp1\nHostName 127.0.0.1\nPort %d\nIdentityFile %s\nUserKnownHostsFile %s\n", s.port, s.key, s.known))
+	t.Setenv("SSH_ASKPASS", testenv.WriteFile(t, s.dir+"/askpass", "#!/bin/sh\nsleep 4; echo open sesame\n", 0o755))
+	t.Setenv("SSH_ASKPASS_REQUIRE", "force")
+	c := Config{Name: "cp1", Address: "127.0.0.1", test: s.config(t).test}
+
+	if _, err := Connect(t.Context(), c); err == nil || errors.Is(err, ErrUnreachable) {
+		t.Errorf("without a terminal: %v", err)
+	}
+
+	c.AskPassword = func(string) (string, error) { return "", errors.New("quorate itself has asked") }
+	h := New(c)
+	defer h.Close()
+	ctx, cancel := limits.With(t.Context(), limit)
+	defer cancel()
+	if _, err := h.Run(ctx, whoami); err != nil {
+		t.Error(err)
+	}
+}

@@ -63,8 +63,10 @@ func joinProxyJump(c Config) (b *bastion, leave func()) {
 		dir, err := startMaster(ctx, c, func(options ...string) []string { return jumpArgs(c.own.jump, options...) })
 		b.dir = dir
 		if err == nil && limits.Since(begun) > farLogin {
-			options := []string{"-n", "-T", "-a", "-x", "-S", masterSocket(dir), "-o", "ClearAllForwardings=yes"}
-			cmd := exec.CommandContext(ctx, "ssh", append(jumpArgs(c.own.jump, options...), noDelayCommand)...)
+			// If the session is refused, the ProxyCommand keeps ssh from logging in again.
+			options := []string{"-n", "-T", "-a", "-x", "-S", masterSocket(dir), "-o", "ClearAllForwardings=yes", "-o", "ProxyCommand=false"}
+			lastHop := c.own.jump[strings.LastIndexByte(c.own.jump, ',')+1:]
+			cmd := exec.CommandContext(ctx, "ssh", append(jumpArgs(lastHop, options...), noDelayCommand)...)
 			go func() { _ = cmd.Run() }() // the jump host need not allow it
 		}
 		if errors.As(err, new(refusal)) { // each host would repeat it

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -105,6 +106,7 @@ func (r router) through(name string, set settings) (Config, bool) {
 	isSameAddress := strings.EqualFold(c.Address, r.given.Address)
 	if !isSameAddress {
 		c.PreviousAddress = ""
+		c.own.passwordWithheld = c.PasswordFile != ""
 		c.PasswordFile = "" // the machine can be verified only after the login
 	}
 
@@ -200,7 +202,7 @@ const (
 	byInference = "with inferred settings"
 )
 
-// loginByAny logs in by the plain route, or else by the inferred one. Once only that has worked, it is the only one.
+// loginByAny logs in by the plain route, or else by the inferred one. If that was the first to work, it is the only one.
 func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 	if len(routes) == 1 {
 		return loginBy(ctx, routes[0])
@@ -228,38 +230,65 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 	isOpen := sync.OnceValue(func() bool { return samePath || inferred.mayAccept(ctx) })
 	defer time.AfterFunc(headStart, func() { isOpen() }).Stop()
 
-	// Prompts and further keys can wait until both routes have been tried.
-	plain.only = ordinaryAttempts
-	n, err := loginBy(ctx, plain)
-	isUnreachable := errors.Is(err, ErrUnreachable)
-	isRefused := errors.As(err, new(refusal))
-	isDown := samePath && isUnreachable
-	if err != nil && !isDown && ctx.Err() == nil && isOpen() {
-		limits.Progressed(ctx)
-		other, otherErr := loginBy(ctx, inferred)
-		if otherErr == nil {
-			cache.write(byInference)
-			return other, nil
-		}
+	// Prompts and further keys can wait until both routes have been tried. So can an unknown host key if the host may be behind a proxy:
+	// a machine on the local network can have the same private address.
+	first := plain
+	first.only = ordinaryAttempts
+	mayBeElsewhere := inferred.own.proxied() && !samePath
+	if mayBeElsewhere {
+		first.Confirm = nil
+		first.own.acceptNew = false
+	}
+	n, err := loginBy(ctx, first)
+	if err == nil {
+		cache.write(byAddress)
+		return n, nil
+	}
 
-		// At first contact, the route that the user has configured says more about what is wrong.
-		reachedServer := !errors.Is(otherErr, ErrUnreachable)
-		isTelling := reachedServer || (isUnreachable && inferred.own.proxied())
-		if worked == "" && (isUnreachable || isRefused) && isTelling {
-			err = otherErr
+	var otherErr error
+	isDown := samePath && errors.Is(err, ErrUnreachable)
+	if !isDown && ctx.Err() == nil && isOpen() {
+		limits.Progressed(ctx)
+		if n, otherErr = loginBy(ctx, inferred); otherErr == nil {
+			cache.write(cmp.Or(worked, byInference))
+			return n, nil
 		}
 	}
 
-	if isRefused {
-		plain.only = lastResorts
-		if last, lastErr := loginBy(ctx, plain); lastErr == nil {
-			n, err = last, nil
-		}
+	switch {
+	case mayBeElsewhere && errors.Is(err, errHostKey):
+		n, err = loginBy(ctx, plain)
+	case errors.As(err, new(refusal)):
+		n, err = loginByLastResort(ctx, plain, err)
 	}
 	if err == nil {
 		cache.write(byAddress)
+		return n, nil
+	}
+
+	if worked == "" && otherErr != nil && inferred.explainsMore(err, otherErr) {
+		return nil, otherErr
+	}
+	return nil, err
+}
+
+// loginByLastResort makes the attempts that remain after a refusal. If they fail too, that refusal stands, unless nothing had been tried.
+func loginByLastResort(ctx context.Context, c Config, refused error) (*conn, error) {
+	c.only = lastResorts
+	n, err := loginBy(ctx, c)
+	if err != nil && !errors.Is(refused, errNoKey) {
+		return nil, refused
 	}
 	return n, err
+}
+
+// explainsMore reports whether, at first contact, the error of this inferred route says more than that of the plain one.
+func (c Config) explainsMore(plainErr, err error) bool {
+	reachedServer := !errors.Is(err, ErrUnreachable)
+	if errors.Is(plainErr, ErrUnreachable) {
+		return reachedServer || c.own.proxied()
+	}
+	return errors.As(plainErr, new(refusal)) && reachedServer && !c.own.passwordWithheld
 }
 
 // mayAccept is false if a host is reached directly, and its SSH port does not accept a connection.

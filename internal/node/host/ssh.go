@@ -104,19 +104,20 @@ func (h *sshHost) establish(ctx context.Context) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	h.routes = []Config{c.cfg} // whatever sudo says, this run repeats no refused login
 	if c.cfg.sudo() {
 		h.sudo.start()
 		err := c.becomeRoot(ctx)
 		h.sudo.stop()
 		if err != nil {
-			if !errors.Is(err, ErrUnreachable) && ctx.Err() == nil {
+			if !errors.Is(err, ErrUnreachable) && !isWrongPassword(err) && ctx.Err() == nil {
 				c.cfg.cache.write("") // root may work next time
 			}
 			c.close()
 			return nil, c.cfg.hint(err)
 		}
+		h.routes = []Config{c.cfg} // with sudo's password
 	}
-	h.routes = []Config{c.cfg}
 	return c, nil
 }
 

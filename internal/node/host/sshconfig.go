@@ -39,6 +39,8 @@ type sshSettings struct {
 	borrowed       bool   // these settings are applied to another address than their HostName
 	recorded       string // the entry in known_hosts for standsFor, which identifies the machine whatever its name
 	standsFor      string // the host's address in the cluster file, if these settings were inferred from another name
+
+	passwordWithheld bool // the cluster file has a password, which is not for this route
 }
 
 // proxied reports whether the connection goes through a command on this machine.

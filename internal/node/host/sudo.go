@@ -50,6 +50,16 @@ var (
 	notPermitted  = regexp.MustCompile(`not in the sudoers|is not allowed to|may not run|I'm afraid I can't do that`)
 )
 
+var errNoCorrectPassword = errors.New("no correct password for sudo was entered")
+
+// isWrongPassword reports whether becomeRoot could succeed with another password.
+func isWrongPassword(err error) bool {
+	if declined, ok := errors.AsType[sudoDeclined](err); ok {
+		return !notPermitted.MatchString(string(declined))
+	}
+	return errors.Is(err, errNoCorrectPassword) || errors.Is(err, errPasswordWithheld)
+}
+
 // becomeRoot verifies sudo once per connection, so that a wrong password is tried only once and no command's input is fed to sudo's
 // prompt. It sets the password for later commands.
 func (c *conn) becomeRoot(ctx context.Context) error {
@@ -155,7 +165,7 @@ func (c *conn) sudoWithPrompt(ctx context.Context) error {
 		prompt = fmt.Sprintf("Wrong password. [sudo] password for %s on %s: ", c.cfg.User, c.cfg.Name)
 	}
 	typed.gaveUp = true
-	return Errorf(c.cfg.Name, "user %s cannot become root, because no correct password for sudo was entered", c.cfg.User)
+	return Errorf(c.cfg.Name, "user %s cannot become root, because %w", c.cfg.User, errNoCorrectPassword)
 }
 
 func askPassword(c Config, prompt string) (string, error) {
