@@ -112,3 +112,21 @@ func TestEndpointRemovedDuringTheCheck(t *testing.T) {
 		t.Error("the failure of a former endpoint was kept")
 	}
 }
+
+func TestRefusalIsNotBlamedOnAMissingRoute(t *testing.T) {
+	j := withEndpoints()
+	j.seen.Goal.File.Spec.Network.CNI = spec.CNINone
+	verdicts(j, "c>192.0.2.2")
+	c := j.tested[2]
+	for i, q := range c.requests {
+		if q.failure != "" {
+			c.requests[i].failure = "connection refused"
+		}
+	}
+
+	got := j.node(c).Problems
+
+	if len(got) != 1 || got[0].Fix == "" || strings.Contains(got[0].Fix, "add any routes") {
+		t.Errorf("got %+v", got)
+	}
+}

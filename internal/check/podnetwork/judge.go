@@ -213,7 +213,7 @@ func (j judge) failures(n *node, r *Result) {
 	}
 }
 
-// mayLackRoute reports whether a failed request may never have arrived. A refusal is a response.
+// mayLackRoute reports whether a missing route can explain a failure. A refusal comes from the destination or from a firewall.
 func (q request) mayLackRoute() bool { return q.failure != "connection refused" }
 
 // manual reports whether the pod network was set up by hand, in which case the operator must add its routes.

@@ -44,14 +44,13 @@ func (c Cluster) Verify(ctx context.Context, ids []model.HostID, waiting func(wh
 	defer func() { err = errors.Join(err, c.removeTestObjects(ctx)) }()
 	v := verification{Cluster: c, pods: map[model.HostID]corev1.Pod{}, refused: map[model.HostID]string{}}
 	var done []Result
-	giveUpPulls := time.Now().Add(limits.Stretch(limits.WholePull))
-	for begun, told := time.Now(), time.Now(); ; {
+	clock := startRetryClock()
+	for told := time.Now(); ; {
 		results, err := v.round(ctx, ids)
-		isPulling := slices.ContainsFunc(results, func(r Result) bool { return r.pulling })
-		if isPulling && waiting != nil && time.Now().Before(giveUpPulls) {
-			begun = time.Now().Add(-min(time.Since(begun), peerLimit))
+		if waiting != nil {
+			clock.allowForPulls(results)
 		}
-		elapsed := time.Since(begun) / time.Duration(limits.Factor())
+		elapsed := clock.elapsed()
 		again := func(r Result) bool { return r.worthRetrying(elapsed, waiting != nil) }
 		switch {
 		case ctx.Err() != nil:
@@ -74,6 +73,27 @@ func (c Cluster) Verify(ctx context.Context, ids []model.HostID, waiting func(wh
 		}
 		wait.Sleep(ctx, min(elapsed/10, 3*time.Second))
 	}
+}
+
+// retryClock measures the time that counts against the limits of Verify.
+type retryClock struct {
+	begun, giveUpPulls time.Time
+}
+
+func startRetryClock() retryClock {
+	return retryClock{begun: time.Now(), giveUpPulls: time.Now().Add(limits.Stretch(limits.WholePull))}
+}
+
+// allowForPulls holds the clock at peerLimit while a pod that the network needs is pulling its image.
+func (c *retryClock) allowForPulls(results []Result) {
+	isPulling := slices.ContainsFunc(results, func(r Result) bool { return r.pulling })
+	if isPulling && time.Now().Before(c.giveUpPulls) {
+		c.begun = time.Now().Add(-min(time.Since(c.begun), limits.Stretch(peerLimit)))
+	}
+}
+
+func (c *retryClock) elapsed() time.Duration {
+	return time.Since(c.begun) / time.Duration(limits.Factor())
 }
 
 func (r Result) worthRetrying(elapsed time.Duration, patient bool) bool {

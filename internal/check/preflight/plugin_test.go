@@ -91,3 +91,21 @@ func TestFirewallFollowsTheRunningPlugin(t *testing.T) {
 		}
 	}
 }
+
+func TestFirewallAdviceTrustsNoRangeThatPodsDoNotUse(t *testing.T) {
+	const pods = "10.244.0.0/16"
+	for address, wantTrusted := range map[string]bool{"10.244.1.7": true, "10.0.1.7": false} {
+		ob := &observe.Observation{Facts: map[model.HostID]inspect.Facts{"cp1": {
+			Interfaces: map[string]string{address: "cilium_host", "192.0.2.1": "eth0"},
+			Services:   map[model.Component]service.State{model.Kubelet: {Up: true}}}}}
+		o := Options{Layout: layout.Systemd(), Pods: pods, Plugin: Plugin{otherRange: usesOtherRange(ob, pods)}}
+
+		fix := firewalls(behindFirewalls[1], Host{firewalls: []string{"ufw"}}, behindFirewalls, o)[0].Fix
+
+		isTrusted := strings.Contains(fix, "from "+pods)
+		isExplained := strings.Contains(fix, "your network plugin's pod range")
+		if isTrusted != wantTrusted || isExplained == wantTrusted {
+			t.Errorf("with a pod interface at %s: %s", address, fix)
+		}
+	}
+}
