@@ -14,6 +14,7 @@ import (
 	"filippo.io/age"
 
 	"quorate.dev/quorate/internal/client/s3/s3test"
+	"quorate.dev/quorate/internal/config/layout"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/lab"
 	"quorate.dev/quorate/internal/util/testenv"
@@ -95,16 +96,18 @@ func (c *cluster) planThree(t *testing.T) {
 	c.joins(t, "cp3", spec.RoleControlPlane)
 }
 
-// testLaptop follows the three tutorials over a slow link, which fails for a minute during the upgrade.
+// testLaptop follows the three tutorials over a slow link. apply is killed during its uploads, and the link fails for a minute during the
+// upgrade.
 func testLaptop(t *testing.T, c *cluster) {
 	fetchVersion(t, upgradeTo)
 	l := c.openLaptop(t)
 
 	t.Log("high availability")
 	l.types(t, "status").want(t, 0)
-	l.types(t, "etcd snapshot save --to before-ha.db --with-keys").want(t, 0)
+	c.savesSnapshotsFromLaptop(t, l)
 	c.planThree(t)
 	l.types(t, "doctor hosts --accept-new").want(t, 0)
+	l.killsApplyDuringUploads(t)
 	l.types(t, "apply").want(t, 0).neverFailed(t)
 	c.spares = []string{"w2"}
 	for _, h := range c.Hosts {
@@ -144,6 +147,35 @@ func testLaptop(t *testing.T, c *cluster) {
 			t.Errorf("%s has refused root %s times, which invites a ban", h, n)
 		}
 	}
+
+	t.Log("a host is off")
+	c.power(t, "cp1", false)
+	l.types(t, "status").want(t, 1).says(t, "cp1", "unreachable")
+}
+
+// savesSnapshotsFromLaptop saves a database that is too large to stream, first with a full disk on the member's host.
+func (c *cluster) savesSnapshotsFromLaptop(t *testing.T, l laptop) {
+	c.on(t, "cp1", `set -e; for i in $(seq 20); do head -c 750000 /dev/urandom | base64 |
+	kubectl --kubeconfig=/etc/kubernetes/admin.conf create configmap "ballast-$i" --from-file=data=/dev/stdin; done
+kubectl --kubeconfig=/etc/kubernetes/admin.conf delete configmap $(seq -f ballast-%g 20)`)
+	dir := layout.Systemd().Own.Snapshots
+
+	c.on(t, "cp1", `mkdir -p "$1" && mount -t tmpfs -o size=1m full "$1"`, dir)
+	l.types(t, "etcd snapshot save --to streamed.db").want(t, 0).says(t, "too little disk space", "streaming it instead")
+	c.on(t, "cp1", `umount "$1"`, dir)
+
+	r := l.types(t, "etcd snapshot save --to before-ha.db --with-keys").want(t, 0)
+	r.says(t, "the snapshot is saved there first")
+	if left := c.on(t, "cp1", `ls -A "$1"`, dir); left != "" || strings.Contains(r.out, "streaming it instead") {
+		t.Errorf("cp1 has %q after this:\n%s", left, r.out)
+	}
+}
+
+func (l laptop) killsApplyDuringUploads(t *testing.T) {
+	enough := l.link.sent.Load() + 30<<20
+	l.killWhen = func() bool { return l.link.sent.Load() > enough }
+	l.types(t, "apply").want(t, -1)
+	l.killWhen = nil
 }
 
 // neverFailed fails the test if a step had to be repeated, or a host seemed to be down.

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"quorate.dev/quorate/internal/util/testenv"
+	"quorate.dev/quorate/internal/util/wait"
 )
 
 const (
@@ -32,6 +33,7 @@ type operator struct {
 	namespace string        // of the network; "" for this machine's
 	reads     time.Duration // how long they take to check a host key
 	asked     int           // how often the last command has asked for sudo's password
+	killWhen  func() bool   // if it is set, commands are killed as soon as it returns true
 }
 
 // newOperator makes a home directory, and gives it the artifacts that are stored here.
@@ -83,6 +85,13 @@ func (o *operator) types(t *testing.T, line string) result {
 	testenv.Check(t, cmd.Start(), terminal.Close())
 	shown := make(chan string)
 	go func() { shown <- o.answer(keyboard) }()
+	if isDue := o.killWhen; isDue != nil {
+		go func() {
+			for !isDue() && wait.Sleep(ctx, 100*time.Millisecond) {
+			}
+			cancel()
+		}()
+	}
 	_ = cmd.Wait() // the result has the exit code
 
 	r := result{argv: strings.Fields(line), code: cmd.ProcessState.ExitCode(), took: time.Since(begun)}
