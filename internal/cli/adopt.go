@@ -97,9 +97,7 @@ func (a *adopting) run(cmd *cobra.Command) error {
 		a.models = append(a.models, host.Endpoint{Name: address, Address: address})
 	}
 	o.SSH = a.ssh
-	o.Connect = func(name, address string) host.Host {
-		return a.reach(cmd, a.ssh, spec.Host{Name: name, Address: address})
-	}
+	o.Connect = a.reachDiscovered(cmd, a.ssh)
 	defer func() {
 		for _, s := range o.Seeds {
 			_ = s.Host.Close() // nothing was written
@@ -223,6 +221,13 @@ func (o formOrFile) Set(s string) error {
 func (t *target) reach(cmd *cobra.Command, ssh spec.SSH, h spec.Host) host.Host {
 	file := spec.Default(&spec.Cluster{Spec: spec.Spec{SSH: ssh, Hosts: []spec.Host{h}}}, ".")
 	return connect(t.config(cmd, file, file.Spec.Hosts[0]))
+}
+
+// reachDiscovered returns a function that connects to the nodes that an inspection finds.
+func (t *target) reachDiscovered(cmd *cobra.Command, ssh spec.SSH) func(name, address string) host.Host {
+	return func(name, address string) host.Host {
+		return t.reach(cmd, ssh, spec.Host{Name: name, Address: address})
+	}
 }
 
 // loginOf parses [user@]address[:port]. Port 0 means the default.

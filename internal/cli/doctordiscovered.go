@@ -11,8 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorate.dev/quorate/internal/check/doctor"
-	"quorate.dev/quorate/internal/config/spec"
-	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/adopt"
 	"quorate.dev/quorate/internal/reconcile/observe/inspect"
 	"quorate.dev/quorate/internal/util/plain"
@@ -44,9 +42,7 @@ func (o *oneHost) widen(cmd *cobra.Command, t *target, seed adopt.Seed, own doct
 func (o *oneHost) diagnoseDiscovered(cmd *cobra.Command, t *target, seed adopt.Seed) (doctor.Report, error) {
 	cmd.SetContext(inspect.WithoutCache(cmd.Context()))
 	options := adopt.Options{Seeds: []adopt.Seed{seed}, SSH: o.ssh, Now: time.Now()}
-	options.Connect = func(name, address string) host.Host {
-		return t.reach(cmd, o.ssh, spec.Host{Name: name, Address: address})
-	}
+	options.Connect = t.reachDiscovered(cmd, o.ssh)
 	text, err := discoverFile(cmd.Context(), options)
 	if err != nil {
 		return doctor.Report{}, err

@@ -86,9 +86,11 @@ func TestErrorOfAControlProcessIsNotHiddenByItsExit(t *testing.T) {
 		systemd = "2026-03-01T11:59:55+00:00 w1 systemd[1]: "
 		exit    = "kubelet.service: Control process exited, code=exited, status=1/FAILURE"
 		module  = `2026/03/01 11:59:55 [emerg] 7#7: dlopen() "/m.so" failed`
+		syntax  = `nginx: [emerg] unknown directive "steam"`
 	)
 	for want, log := range map[string]string{
 		exit:           "",
+		syntax:         journal(5, syntax) + journal(5, "nginx: configuration file /n.conf test failed"),
 		"cannot mount": journal(5, "cannot mount"),
 		module:         journal(5, module) + journal(5, "nginx: configuration file /n.conf test failed"),
 	} {

@@ -143,7 +143,7 @@ func isSystemRole(name string) bool {
 // emptyBindings returns the bindings of system roles that have no subjects. Removing a field leaves no trace in managedFields.
 func (o Objects) emptyBindings() (found []objectLead) {
 	for _, binding := range o.All {
-		isEmptyByDefault := binding.Metadata.Name == "system:node"
+		isEmptyByDefault := binding.Metadata.Name == "system:node" // the only one that the API server creates without subjects
 		if isSystemRole(binding.RoleRef.Name) && len(binding.Subjects) == 0 && !isEmptyByDefault {
 			found = append(found, leadOn(binding, weightDamage, time.Time{}, "has no subjects, so it grants its role to nobody"))
 		}
