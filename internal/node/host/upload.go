@@ -1,7 +1,6 @@
 package host
 
 import (
-	"bufio"
 	"context"
 	"crypto/sha256"
 	_ "embed"
@@ -13,9 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-
-	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/zstd"
 
 	"quorate.dev/quorate/internal/util/limits"
 )
@@ -98,26 +94,6 @@ func resumeAt(f *os.File, size int64, partial []string) (int64, error) {
 	}
 	_, err = f.Seek(0, io.SeekStart)
 	return 0, err
-}
-
-func pack(r io.Reader, with string) io.ReadCloser {
-	out, in := io.Pipe()
-	go func() {
-		var w io.WriteCloser
-		var err error
-		whole := bufio.NewWriterSize(in, 256<<10) // gzip makes tiny writes, and each would become a packet
-		if with == "zstd" {
-			w, err = zstd.NewWriter(whole, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(2))
-		} else {
-			w, err = gzip.NewWriterLevel(whole, gzip.BestSpeed)
-		}
-		if err == nil {
-			_, err = io.Copy(plainWriter{w}, r)
-			err = errors.Join(err, w.Close(), whole.Flush())
-		}
-		in.CloseWithError(err)
-	}()
-	return out
 }
 
 type progressKey struct{}
