@@ -13,11 +13,15 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-func TestStoppedRecorderIsACause(t *testing.T) {
-	now, file := time.Now(), &spec.Cluster{Spec: spec.Spec{Keep: &spec.Keep{History: &spec.History{}}}}
-	s := Seen{now: now, Observation: &observe.Observation{
+func withStoppedRecorder() *Seen {
+	now := time.Now()
+	file := &spec.Cluster{Spec: spec.Spec{Keep: &spec.Keep{History: &spec.History{}}}}
+	return &Seen{now: now, Observation: &observe.Observation{
 		Facts: map[model.HostID]inspect.Facts{"a": {Agent: inspect.Agent{Recorder: model.Installed{Digest: "x"}, Report: agent.Report{At: now}}}},
 		Goal: &goal.Goal{File: file, Hosts: map[model.HostID]*goal.Host{"a": {}},
 			Want: model.Cluster{Hosts: map[model.HostID]model.Host{"a": {}}}}}}
-	testenv.Contains(t, s.Judge(nil, nil).Text(), "the history recorder is stopped", "run `quorate apply`")
+}
+
+func TestStoppedRecorderIsACause(t *testing.T) {
+	testenv.Contains(t, withStoppedRecorder().Judge(nil, nil).Text(), "the history recorder is stopped", "run `quorate apply`")
 }
