@@ -297,7 +297,7 @@ var scenarios = []scenario{
 	{"haproxy-triple-failure", inRelease, 480, procedureLab, nil, testProcedureDHAProxy, balancing},
 	{"vm-reboot", inRelease, 900, hosts(1, 1, "--vm", vmsThatFit), nil, testMachines, labs},
 	{"vm-roll", inRelease, 1600, hosts(1, 0, "--vm", "1", "--packages", "grub-pc-bin"), nil, testRollMachine, recipes},
-	{"vm-adopt-life", inRelease, 3000, hosts(1, 0, "--vm", "1").on(upgradeFrom), nil, testAdoptedMachineLife, adoption},
+	{"vm-adopt-life", inRelease, 2000, hosts(1, 0, "--vm", "1").on(upgradeFrom), nil, testAdoptedMachineLife, adoption},
 	{"laptop", inRelease, 2100, behindBastion, nil, testLaptop, sshClient},
 	{"install", inRelease, 600, nil, nil, testInstallFromSource, area{"Makefile", "hack/install.sh", "internal/artifact/own.go"}},
 	{"vm-adopt", inRelease, 900, hosts(1, 1, "--vm", vmsThatFit), nil, testMachinesAdopted, adoption},
