@@ -127,6 +127,7 @@ func (r *passwordRecord) reject(host string) {
 type typedPassword struct {
 	turn     chan struct{} // a mutex for the other fields; a channel, so that waiting can be canceled
 	password string        // the latest that a host has accepted
+	wasWrong bool          // a host has rejected one
 	gaveUp   bool
 }
 

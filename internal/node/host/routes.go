@@ -1,7 +1,6 @@
 package host
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -202,7 +201,7 @@ const (
 	byInference = "with inferred settings"
 )
 
-// loginByAny logs in by the plain route, or else by the inferred one. If that was the first to work, it is the only one.
+// loginByAny logs in by the plain route, or else by the inferred one. Once only that has worked, it is the only one.
 func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 	if len(routes) == 1 {
 		return loginBy(ctx, routes[0])
@@ -226,44 +225,40 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 		return n, err
 	}
 
+	if worked == byAddress { // an alias with its own known hosts may lead to another site's machine with this address
+		inferred.own.known = plain.own.known
+	}
+
 	// A host that is down must not take twice as long to report, so the second route's port is tested meanwhile.
 	isOpen := sync.OnceValue(func() bool { return samePath || inferred.mayAccept(ctx) })
 	defer time.AfterFunc(headStart, func() { isOpen() }).Stop()
 
-	// Prompts and further keys can wait until both routes have been tried. So can an unknown host key if the host may be behind a proxy:
-	// a machine on the local network can have the same private address.
-	first := plain
-	first.only = ordinaryAttempts
-	mayBeElsewhere := inferred.own.proxied() && !samePath
-	if mayBeElsewhere {
-		first.Confirm = nil
-		first.own.acceptNew = false
-	}
-	n, err := loginBy(ctx, first)
+	// Prompts and further keys can wait until both routes have been tried.
+	plain.only = ordinaryAttempts
+	n, err := loginBy(ctx, plain)
 	if err == nil {
 		cache.write(byAddress)
 		return n, nil
 	}
 
 	var otherErr error
+	isRefused := errors.As(err, new(refusal))
 	isDown := samePath && errors.Is(err, ErrUnreachable)
 	if !isDown && ctx.Err() == nil && isOpen() {
 		limits.Progressed(ctx)
 		if n, otherErr = loginBy(ctx, inferred); otherErr == nil {
-			cache.write(cmp.Or(worked, byInference))
+			if worked == "" || (samePath && isRefused) { // otherwise the address may work again
+				cache.write(byInference)
+			}
 			return n, nil
 		}
 	}
 
-	switch {
-	case mayBeElsewhere && errors.Is(err, errHostKey):
-		n, err = loginBy(ctx, plain)
-	case errors.As(err, new(refusal)):
-		n, err = loginByLastResort(ctx, plain, err)
-	}
-	if err == nil {
-		cache.write(byAddress)
-		return n, nil
+	if isRefused {
+		if n, err = loginByLastResort(ctx, plain, err); err == nil {
+			cache.write(byAddress)
+			return n, nil
+		}
 	}
 
 	if worked == "" && otherErr != nil && inferred.explainsMore(err, otherErr) {

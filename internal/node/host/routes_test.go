@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"golang.org/x/crypto/ssh"
+	"golang.org/x/crypto/ssh/knownhosts"
 
 	"quorate.dev/quorate/internal/util/testenv"
 )
@@ -34,20 +35,6 @@ func logsIn(t *testing.T, routes []Config) {
 	n.close()
 }
 
-// Another machine on the operator's own network has the node's private address.
-func TestKeyOfALocalMachineIsNotRecordedForANodeBehindAProxy(t *testing.T) {
-	other := authServer(t, &ssh.ServerConfig{PublicKeyCallback: func(ssh.ConnMetadata, ssh.PublicKey) (*ssh.Permissions, error) {
-		return nil, errors.New("no")
-	}})
-	routes := twoRoutes(t, other, startSSHD(t))
-	routes[0].Confirm = func(host, _ string) (bool, error) {
-		t.Errorf("it has asked about the key of %s", host)
-		return true, nil
-	}
-
-	logsIn(t, routes)
-}
-
 func TestAddressThatHasWorkedIsTriedAgain(t *testing.T) {
 	routes := twoRoutes(t, testenv.FreeAddress(t).Port, startSSHD(t))
 	cache := loginCacheOf(routes...)
@@ -60,13 +47,17 @@ func TestAddressThatHasWorkedIsTriedAgain(t *testing.T) {
 	}
 }
 
-func TestNewHostIsAcceptedDirectlyIfItsProxyFails(t *testing.T) {
+// The proxy may lead to another site with the same names and addresses.
+func TestNewHostIsReachedDirectlyIfThatWorks(t *testing.T) {
 	s := startSSHD(t)
 	routes := twoRoutes(t, s.port, s)
 	routes[0].own.known = []string{t.TempDir() + "/known_hosts"}
-	routes[1].Port = testenv.FreeAddress(t).Port
 
 	logsIn(t, routes)
+
+	if got := loginCacheOf(routes...).read(); got != byAddress {
+		t.Errorf("it has logged in %s", got)
+	}
 }
 
 // With Kerberos, for example, only ssh has credentials.
@@ -74,6 +65,20 @@ func TestDeadHostIsUnreachableWithoutAKey(t *testing.T) {
 	s := startSSHD(t)
 	routes := twoRoutes(t, testenv.FreeAddress(t).Port, s)
 	testenv.Check(t, os.Remove(s.key))
+	loginCacheOf(routes...).write(byAddress)
+
+	if _, err := loginByAny(t.Context(), routes); !errors.Is(err, ErrUnreachable) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// The node is down, and the proxy leads to another site's machine with its address, whose key is in a file of its own.
+func TestOtherSiteDoesNotStandInForADeadNode(t *testing.T) {
+	elsewhere := startSSHD(t)
+	routes := twoRoutes(t, testenv.FreeAddress(t).Port, elsewhere)
+	nodeKey := testenv.Must(ssh.NewSignerFromKey(newKey(t))).PublicKey()
+	routes[0].own.known = []string{elsewhere.write(t, "here", knownhosts.Line([]string{"127.0.0.1"}, nodeKey)+"\n")}
+	routes[1].own.known = []string{elsewhere.known}
 	loginCacheOf(routes...).write(byAddress)
 
 	if _, err := loginByAny(t.Context(), routes); !errors.Is(err, ErrUnreachable) {

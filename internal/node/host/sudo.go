@@ -162,9 +162,13 @@ func (c *conn) sudoWithPrompt(ctx context.Context) error {
 			c.cfg.Passwords.record("sudo", c.cfg.User, password).accept(c.cfg.Name)
 			return nil
 		}
+		typed.wasWrong = true
 		prompt = fmt.Sprintf("Wrong password. [sudo] password for %s on %s: ", c.cfg.User, c.cfg.Name)
 	}
 	typed.gaveUp = true
+	if !typed.wasWrong {
+		return Errorf(c.cfg.Name, "user %s cannot become root, because no password for sudo was entered", c.cfg.User)
+	}
 	return Errorf(c.cfg.Name, "user %s cannot become root, because %w", c.cfg.User, errNoCorrectPassword)
 }
 
