@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -19,7 +20,7 @@ import (
 
 const partSize = 8 << 20 // of an archive
 
-// A run ends in the middle of the last part of a snapshot. The next one sends only that part, and the backup restores.
+// A run ends after two parts of a snapshot. The next one sends only the rest, and the backup restores.
 func TestNextRunContinuesAnUpload(t *testing.T) {
 	withoutSystemd(t)
 	c := newCluster(t, 1)
@@ -50,8 +51,9 @@ func TestNextRunContinuesAnUpload(t *testing.T) {
 	before := sent.Load()
 	r := c.run(n, time.Minute)
 
-	if again := sent.Load() - before; again > 3*partSize/2 || len(r.BackupFailures()) > 0 {
-		t.Errorf("the second run has sent %d MiB: %v", again>>20, r.BackupFailures())
+	rest := testenv.Must(os.Stat(r.Snapshot.Path)).Size() - 2*partSize
+	if again := sent.Load() - before; again > rest+1<<20 || len(r.BackupFailures()) > 0 {
+		t.Errorf("the second run has sent %d MiB, and %d were left: %v", again>>20, rest>>20, r.BackupFailures())
 	}
 	c.storage = b.URL + "/prod"
 	_, err := c.restore(t.TempDir(), c.etcd.revisionAt(time.Now()), "--s3-ca", b.CAFile,

@@ -28,7 +28,7 @@ func TestWarningsThatExplainNothingComeLast(t *testing.T) {
 func TestDiagnosisBeginsWithTheError(t *testing.T) {
 	s := withStoppedRecorder()
 	get := serving(map[string]string{
-		"pods":  `{"status": {"conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}]}}`,
+		"pods":  `{"status": {"conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "0/1"}]}}`,
 		"nodes": `{"spec": {"taints": [{"key": "maintenance", "effect": "NoSchedule"}]}}`,
 	})
 	s.repelled = testenv.Must(repelledPods(t.Context(), get, kubeapi.ListPodsOnce(t.Context(), get, "")))
