@@ -162,8 +162,9 @@ kubectl --kubeconfig=/etc/kubernetes/admin.conf delete configmap $(seq -f ballas
 
 	c.on(t, "cp1", `mkdir -p "$1" && mount -t tmpfs -o size=1m full "$1"`, dir)
 	l.types(t, "etcd snapshot save --to streamed.db").want(t, 0).says(t, "too little disk space", "streaming it instead")
-	c.on(t, "cp1", `umount "$1"`, dir)
 
+	c.on(t, "cp1", `mount -o remount,size=4g "$1"`, dir) // this machine's own disk may be too full
+	defer c.on(t, "cp1", `umount "$1"`, dir)
 	r := l.types(t, "etcd snapshot save --to before-ha.db --with-keys").want(t, 0)
 	r.says(t, "the snapshot is saved there first")
 	if left := c.on(t, "cp1", `ls -A "$1"`, dir); left != "" || strings.Contains(r.out, "streaming it instead") {
