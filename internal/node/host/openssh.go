@@ -101,7 +101,10 @@ func loginWithSSH(ctx context.Context, c Config) (*conn, error) {
 		target = append(target, "-o", "HostName="+c.Address)
 	}
 	sshChecksSameKey := c.own.recorded == "" || (c.own.recorded == c.addr() && c.own.alias == "")
-	hasOwnIdentity := c.own.borrowed || !sshChecksSameKey
+	if c.own.knownReplaced {
+		target = append(target, "-o", `UserKnownHostsFile="`+strings.Join(c.own.known, `" "`)+`"`)
+	}
+	hasOwnIdentity := c.own.borrowed || c.own.knownReplaced || !sshChecksSameKey
 	if hasOwnIdentity {
 		target = append(target, "-o", "HostKeyAlias="+knownhosts.Normalize(c.shown()))
 	}

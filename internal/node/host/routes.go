@@ -207,7 +207,8 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 		return loginBy(ctx, routes[0])
 	}
 
-	plain, inferred := routes[0], routes[1]
+	plain := routes[0]
+	inferred := routes[1].identifiedBy(plain)
 	samePath := plain.addr() == inferred.addr() && plain.own.jump+plain.own.command == inferred.own.jump+inferred.own.command
 	cache := loginCacheOf(plain, inferred)
 	worked := cache.read()
@@ -223,10 +224,6 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 			return nil, &with
 		}
 		return n, err
-	}
-
-	if worked == byAddress { // an alias with its own known hosts may lead to another site's machine with this address
-		inferred.own.known = plain.own.known
 	}
 
 	// A host that is down must not take twice as long to report, so the second route's port is tested meanwhile.
@@ -265,6 +262,21 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 		return nil, otherErr
 	}
 	return nil, err
+}
+
+// identifiedBy makes an inferred route use the plain one's known hosts, if those have a key for the address. An alias with its own known
+// hosts may lead to another site's machine with that address.
+func (c Config) identifiedBy(plain Config) Config {
+	if slices.Equal(c.own.known, plain.own.known) {
+		return c
+	}
+
+	plain.own.standsFor = plain.Address
+	if recorded, _ := plain.recordedAddress(); recorded != "" { // the login reports a file that cannot be read
+		c.own.known = plain.own.known
+		c.own.knownReplaced = true
+	}
+	return c
 }
 
 // loginByLastResort makes the attempts that remain after a refusal. If they fail too, that refusal stands, unless nothing had been tried.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"golang.org/x/crypto/ssh"
@@ -75,13 +76,21 @@ func TestDeadHostIsUnreachableWithoutAKey(t *testing.T) {
 // The node is down, and the proxy leads to another site's machine with its address, whose key is in a file of its own.
 func TestOtherSiteDoesNotStandInForADeadNode(t *testing.T) {
 	elsewhere := startSSHD(t)
-	routes := twoRoutes(t, testenv.FreeAddress(t).Port, elsewhere)
+	known := elsewhere.write(t, "prod", "* "+string(ssh.MarshalAuthorizedKey(publicOf(t, elsewhere.dir+"/hostkey"))))
 	nodeKey := testenv.Must(ssh.NewSignerFromKey(newKey(t))).PublicKey()
-	routes[0].own.known = []string{elsewhere.write(t, "here", knownhosts.Line([]string{"127.0.0.1"}, nodeKey)+"\n")}
-	routes[1].own.known = []string{elsewhere.known}
-	loginCacheOf(routes...).write(byAddress)
+	dir := home(t, fmt.Sprintf("Host prod-w1 way\nHostName 127.0.0.1\nPort %d\nIdentityFile %s\nUserKnownHostsFile %s\n"+
+		"Host prod-w1\nProxyJump way\n", elsewhere.port, elsewhere.key, known))
+	sshWorks(t, "prod-w1")
 
-	if _, err := loginByAny(t.Context(), routes); !errors.Is(err, ErrUnreachable) {
-		t.Errorf("got %v", err)
+	routes := routesTo(t.Context(), Config{Name: "w1", Address: "127.0.0.1", test: elsewhere.config(t).test})
+	routes[0].Port = testenv.FreeAddress(t).Port
+	routes[0].own.known = []string{testenv.WriteFile(t, dir+"/own hosts", knownhosts.Line([]string{"127.0.0.1"}, nodeKey)+"\n", 0o600)}
+
+	for _, attempt := range []string{"", "with ssh"} {
+		routes[1].worked = attempt
+		_, err := loginByAny(t.Context(), routes)
+		if err == nil || !strings.Contains(strings.ToLower(err.Error()), "host key") {
+			t.Errorf("beginning %q: got %v", attempt, err)
+		}
 	}
 }
