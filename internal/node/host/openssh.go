@@ -19,6 +19,7 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 
 	"quorate.dev/quorate/internal/util/limits"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // sshArgs returns the arguments for running ssh with the user's configuration. The first value of an option wins.
@@ -102,7 +103,9 @@ func loginWithSSH(ctx context.Context, c Config) (*conn, error) {
 	}
 	sshChecksSameKey := c.own.recorded == "" || (c.own.recorded == c.addr() && c.own.alias == "")
 	if c.own.knownReplaced {
-		target = append(target, "-o", `UserKnownHostsFile="`+strings.Join(c.own.known, `" "`)+`"`)
+		usual, _ := expand(usualKnown) // without a home directory, ssh reports the empty name
+		files := lists.Add(slices.Clone(c.own.known), usual)
+		target = append(target, "-o", `UserKnownHostsFile="`+strings.Join(files, `" "`)+`"`)
 	}
 	hasOwnIdentity := c.own.borrowed || c.own.knownReplaced || !sshChecksSameKey
 	if hasOwnIdentity {

@@ -207,8 +207,7 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 		return loginBy(ctx, routes[0])
 	}
 
-	plain := routes[0]
-	inferred := routes[1].identifiedBy(plain)
+	plain, inferred := routes[0], routes[1]
 	samePath := plain.addr() == inferred.addr() && plain.own.jump+plain.own.command == inferred.own.jump+inferred.own.command
 	cache := loginCacheOf(plain, inferred)
 	worked := cache.read()
@@ -224,6 +223,13 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 			return nil, &with
 		}
 		return n, err
+	}
+
+	// An alias with its own known hosts may lead to another site's machine with this address.
+	hasOwnKnownHosts := !slices.Equal(inferred.own.known, plain.own.known)
+	if hasOwnKnownHosts && (worked == byAddress || plain.hasRecordedKey()) {
+		inferred.own.known = plain.own.known
+		inferred.own.knownReplaced = true
 	}
 
 	// A host that is down must not take twice as long to report, so the second route's port is tested meanwhile.
@@ -264,19 +270,10 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 	return nil, err
 }
 
-// identifiedBy makes an inferred route use the plain one's known hosts, if those have a key for the address. An alias with its own known
-// hosts may lead to another site's machine with that address.
-func (c Config) identifiedBy(plain Config) Config {
-	if slices.Equal(c.own.known, plain.own.known) {
-		return c
-	}
-
-	plain.own.standsFor = plain.Address
-	if recorded, _ := plain.recordedAddress(); recorded != "" { // the login reports a file that cannot be read
-		c.own.known = plain.own.known
-		c.own.knownReplaced = true
-	}
-	return c
+func (c Config) hasRecordedKey() bool {
+	c.own.standsFor = c.Address
+	recorded, _ := c.recordedAddress() // the login reports a file that cannot be read
+	return recorded != ""
 }
 
 // loginByLastResort makes the attempts that remain after a refusal. If they fail too, that refusal stands, unless nothing had been tried.

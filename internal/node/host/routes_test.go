@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"testing"
 
 	"golang.org/x/crypto/ssh"
@@ -73,24 +72,49 @@ func TestDeadHostIsUnreachableWithoutAKey(t *testing.T) {
 	}
 }
 
-// The node is down, and the proxy leads to another site's machine with its address, whose key is in a file of its own.
-func TestOtherSiteDoesNotStandInForADeadNode(t *testing.T) {
-	elsewhere := startSSHD(t)
-	known := elsewhere.write(t, "prod", "* "+string(ssh.MarshalAuthorizedKey(publicOf(t, elsewhere.dir+"/hostkey"))))
-	nodeKey := testenv.Must(ssh.NewSignerFromKey(newKey(t))).PublicKey()
+// behindAlias returns the routes to a node whose address does not respond. An alias with its own known hosts leads to s.
+func behindAlias(t *testing.T, s *sshd, usualKnownHosts string) []Config {
+	known := s.write(t, "prod", "* "+string(ssh.MarshalAuthorizedKey(publicOf(t, s.dir+"/hostkey"))))
 	dir := home(t, fmt.Sprintf("Host prod-w1 way\nHostName 127.0.0.1\nPort %d\nIdentityFile %s\nUserKnownHostsFile %s\n"+
-		"Host prod-w1\nProxyJump way\n", elsewhere.port, elsewhere.key, known))
+		"Host prod-w1\nProxyJump way\n", s.port, s.key, known))
+	testenv.WriteFile(t, dir+"/.ssh/known_hosts", usualKnownHosts+"\n", 0o600)
 	sshWorks(t, "prod-w1")
 
-	routes := routesTo(t.Context(), Config{Name: "w1", Address: "127.0.0.1", test: elsewhere.config(t).test})
+	routes := routesTo(t.Context(), Config{Name: "w1", Address: "127.0.0.1", CacheDir: t.TempDir(), test: s.config(t).test})
 	routes[0].Port = testenv.FreeAddress(t).Port
-	routes[0].own.known = []string{testenv.WriteFile(t, dir+"/own hosts", knownhosts.Line([]string{"127.0.0.1"}, nodeKey)+"\n", 0o600)}
+	return routes
+}
 
-	for _, attempt := range []string{"", "with ssh"} {
-		routes[1].worked = attempt
-		_, err := loginByAny(t.Context(), routes)
-		if err == nil || !strings.Contains(strings.ToLower(err.Error()), "host key") {
-			t.Errorf("beginning %q: got %v", attempt, err)
+func TestAliasWithItsOwnKnownHosts(t *testing.T) {
+	s := startSSHD(t)
+	entry := func(key ssh.PublicKey) string { return knownhosts.Line([]string{"127.0.0.1"}, key) }
+	same := entry(publicOf(t, s.dir+"/hostkey"))
+	other := entry(testenv.Must(ssh.NewSignerFromKey(newKey(t))).PublicKey())
+
+	for name, c := range map[string]struct {
+		known, worked string
+		wantLogin     bool
+	}{
+		"it leads to the node":                {known: same, wantLogin: true},
+		"it leads to another site":            {known: other},
+		"the node was trusted through a CA":   {known: "@cert-authority " + other, worked: byAddress},
+		"the address is that of a local host": {known: other, worked: byInference, wantLogin: true},
+	} {
+		for _, attempt := range []string{"as root", "with ssh"} {
+			t.Run(name+", "+attempt, func(t *testing.T) {
+				routes := behindAlias(t, s, c.known)
+				routes[1].worked = attempt
+				loginCacheOf(routes...).write(c.worked)
+
+				n, err := loginByAny(t.Context(), routes)
+
+				if err == nil {
+					n.close()
+				}
+				if (err == nil) != c.wantLogin {
+					t.Errorf("got %v", err)
+				}
+			})
 		}
 	}
 }

@@ -167,7 +167,8 @@ func (c *conn) sudoWithPrompt(ctx context.Context) error {
 	}
 	typed.gaveUp = true
 	if !typed.wasWrong {
-		return Errorf(c.cfg.Name, "user %s cannot become root, because no password for sudo was entered", c.cfg.User)
+		return Errorf(c.cfg.Name, "user %s cannot become root, because no password for sudo was entered: "+
+			"run the command again, or set ssh.sudoPasswordFile", c.cfg.User)
 	}
 	return Errorf(c.cfg.Name, "user %s cannot become root, because %w", c.cfg.User, errNoCorrectPassword)
 }
