@@ -15,7 +15,7 @@ const discoveredFile = "this cluster's file"
 
 // showFirstPlan plans the cluster file that adopt has written. The result does not affect the exit code.
 func (a *adopting) showFirstPlan(cmd *cobra.Command, file []byte) {
-	p, err := firstPlan(cmd, file)
+	p, err := a.firstPlan(cmd, file)
 	if err != nil {
 		fmt.Fprintf(cmd.ErrOrStderr(), "\nwarning: the first plan could not be made: %v\n", err)
 	} else if !p.Empty() || !a.form.json() {
@@ -23,8 +23,8 @@ func (a *adopting) showFirstPlan(cmd *cobra.Command, file []byte) {
 	}
 }
 
-func firstPlan(cmd *cobra.Command, file []byte) (plan.Plan, error) {
-	s, err := (&target{file: discoveredFile, text: file}).open(cmd, artifactNames)
+func (a *adopting) firstPlan(cmd *cobra.Command, file []byte) (plan.Plan, error) {
+	s, err := (&target{file: discoveredFile, text: file, cluster: a.cluster}).open(cmd, artifactNames)
 	if err != nil {
 		return plan.Plan{}, err
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -40,6 +41,7 @@ type target struct {
 	lookups   host.Lookups
 	passwords host.Passwords
 	models    []host.Endpoint // see host.Config
+	cluster   string          // likewise: the first --host, or else the file's path and the cluster's name
 }
 
 func (t *target) flags(cmd *cobra.Command) {
@@ -90,6 +92,7 @@ func (t *target) open(cmd *cobra.Command, get artifactLoader) (*session, error) 
 		return nil, err
 	}
 	previous := previousAddresses(file, s.origin.File)
+	t.cluster = cmp.Or(t.cluster, s.origin.File+" "+file.Metadata.Name)
 	for _, h := range file.Spec.Hosts {
 		if h.Has(spec.RoleControlPlane) {
 			t.models = append(t.models, host.Endpoint{Name: h.Name, Address: h.Address})
@@ -150,6 +153,7 @@ func (t *target) config(cmd *cobra.Command, file *spec.Cluster, h spec.Host) hos
 	c.Pace, c.Bastions, c.Lookups = t.paces[c.Jump], &t.bastions, &t.lookups
 	c.Passwords = &t.passwords
 	c.Models = t.models
+	c.Cluster = t.cluster
 	if cache, err := os.UserCacheDir(); err == nil {
 		c.CacheDir = filepath.Join(cache, "quorate", "ssh-logins")
 	}

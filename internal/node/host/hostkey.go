@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -39,13 +40,21 @@ func newHostKeys(c Config) (*hostKeys, error) {
 	return &hostKeys{cfg: c, file: file}, nil
 }
 
+// userKnownHosts returns the user's files in which a host's key is looked up.
+func (s sshSettings) userKnownHosts() []string {
+	if s.onlyKnown && len(s.known) > 0 {
+		return s.known
+	}
+	usual, _ := expand(usualKnown) // without a home directory, there is no such file
+	return append(slices.Clone(s.known), usual)
+}
+
 // read parses the files' current content, because other processes may have added to them.
 func (k *hostKeys) read() (known, error) {
 	var files []string
 	all := []string{k.file}
 	if k.cfg.KnownHostsFile == "" {
-		usual, _ := expand(usualKnown)
-		all = append(append(all, k.cfg.own.known...), usual, "/etc/ssh/ssh_known_hosts")
+		all = append(append(all, k.cfg.own.userKnownHosts()...), "/etc/ssh/ssh_known_hosts")
 	}
 	for _, f := range lists.Add(nil, all...) {
 		if _, err := os.Stat(f); err == nil {

@@ -4,21 +4,30 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-
-	"quorate.dev/quorate/internal/util/lists"
 )
 
-// loginCache is a file that says which of several ways to log in has worked. It only changes the order in which they are tried, so its
-// errors are ignored. "" means that there is no cache.
+// loginCache is a file that says which of several ways to log in has worked. Without it, a login is like a first one, so its errors are
+// ignored. "" means that there is no cache.
 type loginCache string
 
-// loginCacheOf returns the cache for the attempts on one route, or for the choice between routes.
-func loginCacheOf(routes ...Config) loginCache {
-	if routes[0].CacheDir == "" {
+// loginCacheOf returns the cache for the attempts on one route.
+func loginCacheOf(c Config) loginCache { return c.cacheFor(c.routeKey()) }
+
+// routeCacheOf returns the cache for the choice between two routes. Different paths may lead to different machines, so no other cluster
+// shares that choice.
+func routeCacheOf(plain, inferred Config) loginCache {
+	keys := []string{plain.routeKey(), inferred.routeKey()}
+	if !plain.samePath(inferred) {
+		keys = append(keys, plain.Cluster)
+	}
+	return plain.cacheFor(strings.Join(keys, "\n"))
+}
+
+func (c Config) cacheFor(key string) loginCache {
+	if c.CacheDir == "" {
 		return ""
 	}
-	key := strings.Join(lists.Map(routes, Config.routeKey), "\n")
-	return loginCache(filepath.Join(routes[0].CacheDir, Sum([]byte(key))))
+	return loginCache(filepath.Join(c.CacheDir, Sum([]byte(key))))
 }
 
 func (c Config) routeKey() string {

@@ -19,7 +19,6 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 
 	"quorate.dev/quorate/internal/util/limits"
-	"quorate.dev/quorate/internal/util/lists"
 )
 
 // sshArgs returns the arguments for running ssh with the user's configuration. The first value of an option wins.
@@ -102,12 +101,10 @@ func loginWithSSH(ctx context.Context, c Config) (*conn, error) {
 		target = append(target, "-o", "HostName="+c.Address)
 	}
 	sshChecksSameKey := c.own.recorded == "" || (c.own.recorded == c.addr() && c.own.alias == "")
-	if c.own.knownReplaced {
-		usual, _ := expand(usualKnown) // without a home directory, ssh reports the empty name
-		files := lists.Add(slices.Clone(c.own.known), usual)
-		target = append(target, "-o", `UserKnownHostsFile="`+strings.Join(files, `" "`)+`"`)
+	if c.own.onlyKnown {
+		target = append(target, "-o", `UserKnownHostsFile="`+strings.Join(c.own.userKnownHosts(), `" "`)+`"`)
 	}
-	hasOwnIdentity := c.own.borrowed || c.own.knownReplaced || !sshChecksSameKey
+	hasOwnIdentity := c.own.borrowed || c.own.onlyKnown || !sshChecksSameKey
 	if hasOwnIdentity {
 		target = append(target, "-o", "HostKeyAlias="+knownhosts.Normalize(c.shown()))
 	}

@@ -208,8 +208,8 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 	}
 
 	plain, inferred := routes[0], routes[1]
-	samePath := plain.addr() == inferred.addr() && plain.own.jump+plain.own.command == inferred.own.jump+inferred.own.command
-	cache := loginCacheOf(plain, inferred)
+	samePath := plain.samePath(inferred)
+	cache := routeCacheOf(plain, inferred)
 	worked := cache.read()
 
 	if worked == byInference {
@@ -225,11 +225,8 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 		return n, err
 	}
 
-	// An alias with its own known hosts may lead to another site's machine with this address.
-	hasOwnKnownHosts := !slices.Equal(inferred.own.known, plain.own.known)
-	if hasOwnKnownHosts && (worked == byAddress || plain.hasRecordedKey()) {
-		inferred.own.known = plain.own.known
-		inferred.own.knownReplaced = true
+	if !samePath {
+		inferred = inferred.verifiedLike(plain, worked == byAddress)
 	}
 
 	// A host that is down must not take twice as long to report, so the second route's port is tested meanwhile.
@@ -267,11 +264,41 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 	if worked == "" && otherErr != nil && inferred.explainsMore(err, otherErr) {
 		return nil, otherErr
 	}
+	if e, is := errors.AsType[*Error](err); is && worked == byAddress && errors.Is(otherErr, errHostKey) {
+		with := *e
+		with.Err = fmt.Errorf("%w; ssh %s leads to a machine whose host key is not trusted for that address: if it is the right one, delete %s",
+			e.Err, inferred.own.name, cache)
+		return nil, &with
+	}
 	return nil, err
+}
+
+func (c Config) samePath(other Config) bool {
+	return c.addr() == other.addr() && c.own.jump+c.own.command == other.own.jump+other.own.command
+}
+
+// verifiedLike makes an inferred route trust only what the plain one trusts, if that knows the host. Otherwise another site's machine with
+// the same address could stand in for a node that is down.
+func (c Config) verifiedLike(plain Config, hasWorked bool) Config {
+	hasOwnKnownHosts := !slices.Equal(c.own.known, plain.own.known)
+	if !hasWorked && (!hasOwnKnownHosts || !plain.hasRecordedKey()) {
+		return c
+	}
+
+	c.own.known = plain.own.known
+	c.own.onlyKnown = true
+	c.own.shown = append(slices.Clone(c.own.shown), "but the known hosts of "+plain.Address)
+	if hasWorked {
+		c.own.recorded = plain.shown()
+		c.own.acceptNew = false
+		c.Confirm = nil
+	}
+	return c
 }
 
 func (c Config) hasRecordedKey() bool {
 	c.own.standsFor = c.Address
+	c.own.onlyKnown = true
 	recorded, _ := c.recordedAddress() // the login reports a file that cannot be read
 	return recorded != ""
 }
@@ -308,7 +335,7 @@ func (c Config) mayAccept(ctx context.Context) bool {
 }
 
 func loginBy(ctx context.Context, c Config) (_ *conn, err error) {
-	if c.own.standsFor != "" {
+	if c.own.standsFor != "" && c.own.recorded == "" {
 		if c.own.recorded, err = c.recordedAddress(); err != nil {
 			return nil, err
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"golang.org/x/crypto/ssh"
@@ -36,8 +37,11 @@ func logsIn(t *testing.T, routes []Config) {
 }
 
 func TestAddressThatHasWorkedIsTriedAgain(t *testing.T) {
-	routes := twoRoutes(t, testenv.FreeAddress(t).Port, startSSHD(t))
-	cache := loginCacheOf(routes...)
+	s := startSSHD(t)
+	routes := twoRoutes(t, testenv.FreeAddress(t).Port, s)
+	recorded := knownhosts.Line([]string{routes[0].addr()}, publicOf(t, s.dir+"/hostkey"))
+	routes[0].own.known = []string{s.write(t, "recorded", recorded+"\n")}
+	cache := routeCacheOf(routes[0], routes[1])
 	cache.write(byAddress)
 
 	logsIn(t, routes)
@@ -55,7 +59,7 @@ func TestNewHostIsReachedDirectlyIfThatWorks(t *testing.T) {
 
 	logsIn(t, routes)
 
-	if got := loginCacheOf(routes...).read(); got != byAddress {
+	if got := routeCacheOf(routes[0], routes[1]).read(); got != byAddress {
 		t.Errorf("it has logged in %s", got)
 	}
 }
@@ -65,7 +69,7 @@ func TestDeadHostIsUnreachableWithoutAKey(t *testing.T) {
 	s := startSSHD(t)
 	routes := twoRoutes(t, testenv.FreeAddress(t).Port, s)
 	testenv.Check(t, os.Remove(s.key))
-	loginCacheOf(routes...).write(byAddress)
+	routeCacheOf(routes[0], routes[1]).write(byAddress)
 
 	if _, err := loginByAny(t.Context(), routes); !errors.Is(err, ErrUnreachable) {
 		t.Errorf("got %v", err)
@@ -90,31 +94,68 @@ func TestAliasWithItsOwnKnownHosts(t *testing.T) {
 	entry := func(key ssh.PublicKey) string { return knownhosts.Line([]string{"127.0.0.1"}, key) }
 	same := entry(publicOf(t, s.dir+"/hostkey"))
 	other := entry(testenv.Must(ssh.NewSignerFromKey(newKey(t))).PublicKey())
+	authority := "@cert-authority " + other
+
+	acceptNew := func(_, inferred *Config) { inferred.own.acceptNew = true }
+	confirm := func(_, inferred *Config) { inferred.Confirm = func(string, string) (bool, error) { return true, nil } }
+	keyAlias := func(_, inferred *Config) { inferred.own.known, inferred.own.alias = nil, "prod" }
+	reversed := func(plain, inferred *Config) {
+		plain.own.known = []string{s.write(t, "lab", other+"\n")}
+		inferred.own.known = nil
+	}
+	otherCluster := func(plain, _ *Config) { plain.Cluster = "lab" }
 
 	for name, c := range map[string]struct {
 		known, worked string
+		change        func(plain, inferred *Config)
 		wantLogin     bool
 	}{
 		"it leads to the node":                {known: same, wantLogin: true},
-		"it leads to another site":            {known: other},
-		"the node was trusted through a CA":   {known: "@cert-authority " + other, worked: byAddress},
 		"the address is that of a local host": {known: other, worked: byInference, wantLogin: true},
+		"it leads to another site":            {known: other},
+		"it has worked for another cluster":   {known: other, worked: byInference, change: otherCluster},
+		"the address has its own file":        {known: same, change: reversed},
+		"the node was trusted through a CA":   {known: authority, worked: byAddress},
+		"a CA, and accept-new":                {known: authority, worked: byAddress, change: acceptNew},
+		"a CA, and --accept-new":              {known: authority, worked: byAddress, change: confirm},
+		"a CA, and HostKeyAlias": {known: authority + "\n" + strings.Replace(same, "127.0.0.1", "prod", 1), worked: byAddress,
+			change: keyAlias},
 	} {
 		for _, attempt := range []string{"as root", "with ssh"} {
 			t.Run(name+", "+attempt, func(t *testing.T) {
 				routes := behindAlias(t, s, c.known)
 				routes[1].worked = attempt
-				loginCacheOf(routes...).write(c.worked)
+				routeCacheOf(routes[0], routes[1]).write(c.worked)
+				if c.change != nil {
+					c.change(&routes[0], &routes[1])
+				}
 
 				n, err := loginByAny(t.Context(), routes)
 
 				if err == nil {
 					n.close()
 				}
-				if (err == nil) != c.wantLogin {
+				keyIsRejected := err != nil && strings.Contains(strings.ToLower(err.Error()), "host key")
+				if (c.wantLogin && err != nil) || (!c.wantLogin && !keyIsRejected) {
 					t.Errorf("got %v", err)
 				}
 			})
 		}
+	}
+}
+
+// A laptop leaves the office, and now needs the bastion.
+func TestNodeIsRecognizedOnAnotherPath(t *testing.T) {
+	s := startSSHD(t)
+	port := testenv.FreeAddress(t).Port
+	entry := knownhosts.Line([]string{fmt.Sprintf("127.0.0.1:%d", port)}, publicOf(t, s.dir+"/hostkey"))
+
+	for _, attempt := range []string{"as root", "with ssh"} {
+		routes := behindAlias(t, s, entry)
+		routes[0].Port = port
+		routes[1].worked = attempt
+		routeCacheOf(routes[0], routes[1]).write(byAddress)
+
+		logsIn(t, routes)
 	}
 }

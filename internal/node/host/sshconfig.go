@@ -41,7 +41,7 @@ type sshSettings struct {
 	standsFor      string // the host's address in the cluster file, if these settings were inferred from another name
 
 	passwordWithheld bool // the cluster file has a password, which is not for this route
-	knownReplaced    bool // known is not what ssh would use
+	onlyKnown        bool // known, or else the default file, replaces the files that would be used
 }
 
 // proxied reports whether the connection goes through a command on this machine.
