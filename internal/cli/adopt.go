@@ -87,7 +87,7 @@ func (a *adopting) run(cmd *cobra.Command) error {
 		}
 		if i == 0 {
 			a.ssh.User, a.ssh.Port = user, port
-			a.cluster = address
+			a.identifyBy(address)
 		}
 		seed := adopt.Seed{Address: address}
 		if user != a.ssh.User || port != a.ssh.Port {

@@ -54,7 +54,7 @@ func (o *oneHost) diagnose(cmd *cobra.Command, t *target, f form) error {
 	o.ssh.User = user
 	o.ssh.Port = port
 
-	t.cluster = address
+	t.identifyBy(address)
 	h := t.reach(cmd, o.ssh, spec.Host{Name: address, Address: address})
 	t.models = []host.Endpoint{{Name: address, Address: address}}
 	defer h.Close()

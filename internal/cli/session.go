@@ -1,10 +1,10 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"maps"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -41,12 +41,19 @@ type target struct {
 	lookups   host.Lookups
 	passwords host.Passwords
 	models    []host.Endpoint // see host.Config
-	cluster   string          // likewise: the first --host, or else the file's path and the cluster's name
+	cluster   string          // see host.Config
 }
 
 func (t *target) flags(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&t.file, "file", "f", "cluster.yaml", "the cluster file; - is stdin")
 	cmd.Flags().BoolVar(&t.acceptNew, "accept-new", false, "ask about unknown SSH host keys and record those you accept")
+}
+
+// identifyBy makes the name in --host stand for the cluster. An IP address cannot, because another site may have it too.
+func (t *target) identifyBy(address string) {
+	if _, err := netip.ParseAddr(address); err != nil {
+		t.cluster = address
+	}
 }
 
 // session holds a cluster file, along with the artifacts, connections and engine for working on its cluster.
@@ -92,7 +99,9 @@ func (t *target) open(cmd *cobra.Command, get artifactLoader) (*session, error) 
 		return nil, err
 	}
 	previous := previousAddresses(file, s.origin.File)
-	t.cluster = cmp.Or(t.cluster, s.origin.File+" "+file.Metadata.Name)
+	if isRegularFile := !source.Modified.IsZero(); isRegularFile {
+		t.cluster = s.origin.File + " " + file.Metadata.Name
+	}
 	for _, h := range file.Spec.Hosts {
 		if h.Has(spec.RoleControlPlane) {
 			t.models = append(t.models, host.Endpoint{Name: h.Name, Address: h.Address})

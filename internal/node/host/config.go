@@ -44,7 +44,7 @@ type Config struct {
 	Models []Endpoint
 	// CacheDir, if set, is where quorate notes which login has worked, so that later runs do not repeat those that were refused.
 	CacheDir string
-	// Cluster tells apart in that cache the hosts of different clusters that have the same address.
+	// Cluster tells apart in that cache the hosts of different clusters that have the same address; "": nothing identifies the cluster.
 	Cluster string
 
 	// Passwords, if not nil, keeps a password that one host has rejected from being tried on the others.

@@ -16,11 +16,14 @@ func loginCacheOf(c Config) loginCache { return c.cacheFor(c.routeKey()) }
 // routeCacheOf returns the cache for the choice between two routes. Different paths may lead to different machines, so no other cluster
 // shares that choice.
 func routeCacheOf(plain, inferred Config) loginCache {
-	keys := []string{plain.routeKey(), inferred.routeKey()}
-	if !plain.samePath(inferred) {
-		keys = append(keys, plain.Cluster)
+	key := plain.routeKey() + "\n" + inferred.routeKey()
+	switch {
+	case plain.samePath(inferred):
+		return plain.cacheFor(key)
+	case plain.Cluster == "":
+		return ""
 	}
-	return plain.cacheFor(strings.Join(keys, "\n"))
+	return plain.cacheFor(key + "\n" + plain.Cluster + "\n" + plain.Name)
 }
 
 func (c Config) cacheFor(key string) loginCache {

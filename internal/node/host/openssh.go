@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -32,7 +33,10 @@ func sshArgs(destination string, options ...string) []string {
 }
 
 // sshRefused matches what ssh prints if it has reached a server, and could not log in.
-var sshRefused = regexp.MustCompile(`(?i)Permission denied \(|Host key verification failed|Too many authentication failures`)
+var sshRefused = regexp.MustCompile(`(?i)Permission denied \(|Too many authentication failures`)
+
+// sshRejectedKey is what ssh prints if it does not trust a host's key.
+const sshRejectedKey = "Host key verification failed"
 
 // startMaster leaves an ssh in the background that is logged in, and returns the private directory of its socket. That ssh exits once it
 // has been idle for a few seconds, even if quorate is killed. If it needs a person, and there is a terminal, it is allowed to prompt.
@@ -78,6 +82,9 @@ func runMaster(ctx context.Context, dir string, args []string) error {
 
 	output, _ := os.ReadFile(log.Name()) // without it, the exit status has to do
 	for line := range strings.Lines(string(output)) {
+		if strings.Contains(line, sshRejectedKey) {
+			return refusal{fmt.Errorf("%w: %s", errHostKey, lastLine(line))}
+		}
 		if sshRefused.MatchString(line) {
 			return refusal{errors.New(lastLine(line))}
 		}

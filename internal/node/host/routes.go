@@ -266,8 +266,8 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 	}
 	if e, is := errors.AsType[*Error](err); is && worked == byAddress && errors.Is(otherErr, errHostKey) {
 		with := *e
-		with.Err = fmt.Errorf("%w; ssh %s leads to a machine whose host key is not trusted for that address: if it is the right one, delete %s",
-			e.Err, inferred.own.name, cache)
+		with.Err = fmt.Errorf("%w; on another route: %s; no new key is accepted there until you delete %s",
+			e.Err, Reason(otherErr, plain.Name), cache)
 		return nil, &with
 	}
 	return nil, err
@@ -281,13 +281,12 @@ func (c Config) samePath(other Config) bool {
 // the same address could stand in for a node that is down.
 func (c Config) verifiedLike(plain Config, hasWorked bool) Config {
 	hasOwnKnownHosts := !slices.Equal(c.own.known, plain.own.known)
-	if !hasWorked && (!hasOwnKnownHosts || !plain.hasRecordedKey()) {
-		return c
+	if hasOwnKnownHosts && (hasWorked || plain.hasRecordedKey()) {
+		c.own.known = plain.own.known
+		c.own.onlyKnown = true
+		c.own.shown = append(slices.Clone(c.own.shown), "but the known hosts of "+plain.Address)
 	}
 
-	c.own.known = plain.own.known
-	c.own.onlyKnown = true
-	c.own.shown = append(slices.Clone(c.own.shown), "but the known hosts of "+plain.Address)
 	if hasWorked {
 		c.own.recorded = plain.shown()
 		c.own.acceptNew = false

@@ -19,7 +19,7 @@ func twoRoutes(t *testing.T, directPort int, s *sshd) []Config {
 		"Host way\nHostName 127.0.0.1\nUserKnownHostsFile %s\n"+
 		"Host w1 way\nPort %d\nAddressFamily inet\n"+
 		"Host *\nIdentityFile %s\n", s.known, s.port, s.key))
-	c := Config{Name: "w1", Address: "127.0.0.1", CacheDir: t.TempDir(), test: s.config(t).test}
+	c := Config{Name: "w1", Address: "127.0.0.1", CacheDir: t.TempDir(), Cluster: "prod", test: s.config(t).test}
 	c.Confirm = func(string, string) (bool, error) { return true, nil }
 
 	routes := routesTo(t.Context(), c)
@@ -84,7 +84,8 @@ func behindAlias(t *testing.T, s *sshd, usualKnownHosts string) []Config {
 	testenv.WriteFile(t, dir+"/.ssh/known_hosts", usualKnownHosts+"\n", 0o600)
 	sshWorks(t, "prod-w1")
 
-	routes := routesTo(t.Context(), Config{Name: "w1", Address: "127.0.0.1", CacheDir: t.TempDir(), test: s.config(t).test})
+	c := Config{Name: "w1", Address: "127.0.0.1", CacheDir: t.TempDir(), Cluster: "prod", test: s.config(t).test}
+	routes := routesTo(t.Context(), c)
 	routes[0].Port = testenv.FreeAddress(t).Port
 	return routes
 }
@@ -98,7 +99,11 @@ func TestAliasWithItsOwnKnownHosts(t *testing.T) {
 
 	acceptNew := func(_, inferred *Config) { inferred.own.acceptNew = true }
 	confirm := func(_, inferred *Config) { inferred.Confirm = func(string, string) (bool, error) { return true, nil } }
-	keyAlias := func(_, inferred *Config) { inferred.own.known, inferred.own.alias = nil, "prod" }
+	keyAlias := func(plain, inferred *Config) {
+		s.write(t, "prod", knownhosts.Line([]string{"prod", inferred.addr()}, publicOf(t, s.dir+"/hostkey"))+"\n")
+		plain.own.known = inferred.own.known
+		inferred.own.alias = "prod"
+	}
 	reversed := func(plain, inferred *Config) {
 		plain.own.known = []string{s.write(t, "lab", other+"\n")}
 		inferred.own.known = nil
@@ -118,8 +123,7 @@ func TestAliasWithItsOwnKnownHosts(t *testing.T) {
 		"the node was trusted through a CA":   {known: authority, worked: byAddress},
 		"a CA, and accept-new":                {known: authority, worked: byAddress, change: acceptNew},
 		"a CA, and --accept-new":              {known: authority, worked: byAddress, change: confirm},
-		"a CA, and HostKeyAlias": {known: authority + "\n" + strings.Replace(same, "127.0.0.1", "prod", 1), worked: byAddress,
-			change: keyAlias},
+		"a CA, and HostKeyAlias":              {known: authority, worked: byAddress, change: keyAlias},
 	} {
 		for _, attempt := range []string{"as root", "with ssh"} {
 			t.Run(name+", "+attempt, func(t *testing.T) {
@@ -157,5 +161,16 @@ func TestNodeIsRecognizedOnAnotherPath(t *testing.T) {
 		routeCacheOf(routes[0], routes[1]).write(byAddress)
 
 		logsIn(t, routes)
+	}
+}
+
+func TestPathIsNotCachedForAnUnidentifiedCluster(t *testing.T) {
+	routes := twoRoutes(t, testenv.FreeAddress(t).Port, startSSHD(t))
+	routes[0].Cluster = ""
+
+	logsIn(t, routes)
+
+	if got := routeCacheOf(routes[0], routes[1]).read(); got != "" {
+		t.Errorf("every such cluster is now reached %s", got)
 	}
 }
