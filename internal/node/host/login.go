@@ -88,7 +88,8 @@ func login(ctx context.Context, c Config) (*conn, error) {
 		}
 
 		isRefused := errors.As(err, new(refusal))
-		if !isRefused && (!a.lastResort || len(refusals) == 0) {
+		isFinal := !isRefused || (usual.isEmpty() && errors.Is(err, errHostKey))
+		if isFinal && (!a.lastResort || len(refusals) == 0) {
 			return nil, err
 		}
 		if !a.lastResort || len(refusals) == 0 { // or it would only repeat the first errors

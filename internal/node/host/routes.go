@@ -266,7 +266,7 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 	}
 	if e, is := errors.AsType[*Error](err); is && worked == byAddress && errors.Is(otherErr, errHostKey) {
 		with := *e
-		with.Err = fmt.Errorf("%w; on another route: %s; no new key is accepted there until you delete %s",
+		with.Err = fmt.Errorf("%w; another route may lead to another machine: %s; if it is the right one, first delete %s",
 			e.Err, Reason(otherErr, plain.Name), cache)
 		return nil, &with
 	}
@@ -280,7 +280,7 @@ func (c Config) samePath(other Config) bool {
 // verifiedLike makes an inferred route trust only what the plain one trusts, if that knows the host. Otherwise another site's machine with
 // the same address could stand in for a node that is down.
 func (c Config) verifiedLike(plain Config, hasWorked bool) Config {
-	hasOwnKnownHosts := !slices.Equal(c.own.known, plain.own.known)
+	hasOwnKnownHosts := !slices.Equal(c.own.known, plain.own.known) || c.own.forgetsKeys
 	if hasOwnKnownHosts && (hasWorked || plain.hasRecordedKey()) {
 		c.own.known = plain.own.known
 		c.own.onlyKnown = true

@@ -174,3 +174,25 @@ func TestPathIsNotCachedForAnUnidentifiedCluster(t *testing.T) {
 		t.Errorf("every such cluster is now reached %s", got)
 	}
 }
+
+func TestMasterOfAnAliasWithoutKnownHostsIsNotUsed(t *testing.T) {
+	plain := Config{Address: "10.0.0.11"}.withDefaults()
+	alias := plain.with("prod-w1", settings{"proxyjump": {"bastion"}, "userknownhostsfile": {os.DevNull}})
+
+	if !alias.verifiedLike(plain, true).own.onlyKnown {
+		t.Error("ssh would verify no key")
+	}
+}
+
+func TestRejectedKeyIsReportedIfOnlySSHHasCredentials(t *testing.T) {
+	s := startSSHD(t)
+	routes := behindAlias(t, s, "")
+	routes[1].own.keys = nil
+	routeCacheOf(routes[0], routes[1]).write(byAddress)
+
+	_, err := loginByAny(t.Context(), routes)
+
+	if !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), sshRejectedKey) {
+		t.Errorf("got %v", err)
+	}
+}

@@ -41,6 +41,7 @@ type sshSettings struct {
 	standsFor      string // the host's address in the cluster file, if these settings were inferred from another name
 
 	passwordWithheld bool // the cluster file has a password, which is not for this route
+	forgetsKeys      bool // UserKnownHostsFile is /dev/null
 	onlyKnown        bool // known, or else the default file, replaces the files that would be used
 }
 
@@ -209,6 +210,7 @@ func (c Config) with(name string, set settings) Config {
 				c.own.known = append(c.own.known, f)
 			}
 		}
+		c.own.forgetsKeys = len(c.own.known) == 0
 		note("UserKnownHostsFile", strings.Join(c.own.known, " "))
 	}
 	c.own.alias = note("HostKeyAlias", one("hostkeyalias"))
