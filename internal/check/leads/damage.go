@@ -10,11 +10,14 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"quorate.dev/quorate/internal/backup/hoststate"
+	"quorate.dev/quorate/internal/util/disk"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
-// leastFreePercent is the kubelet's default threshold for the file system of images.
-const leastFreePercent = 15
+const (
+	leastFreePercent = 15 // the kubelet's default threshold for the file system of images
+	fullPercent      = 1
+)
 
 var (
 	pathInText = regexp.MustCompile(`/[\w./@+-]*[A-Za-z0-9]`)
@@ -40,18 +43,44 @@ func (s *search) findDamage() {
 		s.followError(v)
 	}
 
-	for _, d := range s.Disks {
-		if d.RequirePercent(leastFreePercent) != nil {
-			s.add(d.Path, weightDamage, "is a file system with only %d MiB of %d MiB free", d.FreeBytes>>20, d.SizeBytes>>20)
-		} else if d.RequireInodes(leastFreePercent/3) != nil {
-			s.add(d.Path, weightDamage, "is a file system with only %d of %d inodes free", d.FreeInodes, d.Inodes)
-		}
-	}
+	s.checkDisks()
 	for _, rule := range s.Firewall {
 		if port, ok := s.blockedPort(rule); ok {
 			s.add(ruleSubject(rule), weightDamage, "applies to port %s, which the cluster may need", port)
 		}
 	}
+}
+
+// checkDisks gives one lead for each file system. Many hosts work with little free space, so only a full one outweighs a recent change.
+func (s *search) checkDisks() {
+	for i, d := range s.Disks {
+		isRepeated := slices.ContainsFunc(s.Disks[:i], func(other disk.Space) bool { return isSameFileSystem(d, other) })
+		switch {
+		case isRepeated:
+		case d.RequirePercent(fullPercent) != nil:
+			s.addLowSpace(d, weightDamage)
+		case d.RequireInodes(fullPercent) != nil:
+			s.addLowInodes(d, weightDamage)
+		case d.RequirePercent(leastFreePercent) != nil:
+			s.addLowSpace(d, weightRecent)
+		case d.RequireInodes(leastFreePercent/3) != nil:
+			s.addLowInodes(d, weightRecent)
+		}
+	}
+}
+
+func (s *search) addLowSpace(d disk.Space, weight int) {
+	s.add(d.Path, weight, "is a file system with only %d MiB of %d MiB free", d.FreeBytes>>20, d.SizeBytes>>20)
+}
+
+func (s *search) addLowInodes(d disk.Space, weight int) {
+	s.add(d.Path, weight, "is a file system with only %d of %d inodes free", d.FreeInodes, d.Inodes)
+}
+
+// isSameFileSystem recognizes bind mounts, overlays and subvolumes. They are measured one after another, so their free space may differ.
+func isSameFileSystem(a, b disk.Space) bool {
+	isClose := func(x, y, total int64) bool { return max(x-y, y-x) <= total/1000 }
+	return a.SizeBytes == b.SizeBytes && isClose(a.FreeBytes, b.FreeBytes, a.SizeBytes) && isClose(a.FreeInodes, b.FreeInodes, a.Inodes)
 }
 
 func (s *search) checkFile(name string, f hoststate.File) {

@@ -8,6 +8,7 @@ import (
 
 	"quorate.dev/quorate/internal/backup/hoststate"
 	"quorate.dev/quorate/internal/node/host"
+	"quorate.dev/quorate/internal/util/disk"
 	"quorate.dev/quorate/internal/util/lists"
 )
 
@@ -219,5 +220,33 @@ func TestRedactedFileIsNotCalledMalformed(t *testing.T) {
 		h := failing(0, "it broke")
 		h.Files[config] = file(content, installed)
 		expect(t, text(h), want)
+	}
+}
+
+func TestDisks(t *testing.T) {
+	space := func(path string, freeMiB, freeInodes int64) disk.Space {
+		return disk.Space{Path: path, FreeBytes: freeMiB << 20, SizeBytes: 10_000 << 20, FreeInodes: freeInodes, Inodes: 1000}
+	}
+
+	for name, c := range map[string]struct {
+		disks []disk.Space
+		want  string
+	}{
+		"enough space": {[]disk.Space{space("/", 2000, 500)}, config},
+		"little space, mounted three times": {
+			[]disk.Space{space("/", 1200, 500), space("/var/lib/containerd", 1199, 500), space("/var/lib/kubelet", 1200, 500)}, config + " /"},
+		"few inodes":               {[]disk.Space{space("/", 2000, 30)}, config + " /"},
+		"no inodes":                {[]disk.Space{space("/", 1200, 0)}, "/ " + config},
+		"one of two disks is full": {[]disk.Space{space("/", 1200, 500), space("/var/lib/etcd", 0, 500)}, "/var/lib/etcd " + config + " /"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := failing(1, "it broke")
+			h.Files[config] = file("maxPods: 1\n", now.Add(-90*time.Second))
+			h.Disks = c.disks
+
+			subjects := lists.Map(Find([]Host{h}, Objects{}), func(l Lead) string { return l.Subject })
+
+			expect(t, strings.Join(subjects, " "), c.want)
+		})
 	}
 }
