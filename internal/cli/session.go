@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -56,6 +57,15 @@ func (t *target) identifyBy(address string) {
 	}
 }
 
+var descriptorPath = regexp.MustCompile(`^(-|/dev/stdin|/(dev|proc/[^/]+)/fd/\d+)$`)
+
+// identifyByFile makes the file's path and the cluster's name stand for the cluster. That of a pipe or a descriptor says nothing.
+func (t *target) identifyByFile(name string) {
+	if info, err := os.Stat(t.file); err == nil && info.Mode().IsRegular() && !descriptorPath.MatchString(t.file) {
+		t.cluster = originOf(t).File + " " + name
+	}
+}
+
 // session holds a cluster file, along with the artifacts, connections and engine for working on its cluster.
 type session struct {
 	target *target
@@ -99,9 +109,7 @@ func (t *target) open(cmd *cobra.Command, get artifactLoader) (*session, error) 
 		return nil, err
 	}
 	previous := previousAddresses(file, s.origin.File)
-	if isRegularFile := !source.Modified.IsZero(); isRegularFile {
-		t.cluster = s.origin.File + " " + file.Metadata.Name
-	}
+	t.identifyByFile(file.Metadata.Name)
 	for _, h := range file.Spec.Hosts {
 		if h.Has(spec.RoleControlPlane) {
 			t.models = append(t.models, host.Endpoint{Name: h.Name, Address: h.Address})

@@ -51,7 +51,7 @@ func (s *search) findDamage() {
 	}
 }
 
-// checkDisks gives one lead for each file system. Many hosts work with little free space, so only a full one outweighs a recent change.
+// checkDisks gives one lead for each file system. Many hosts work with little free space, so only a full one outweighs a changed file.
 func (s *search) checkDisks() {
 	for i, d := range s.Disks {
 		isRepeated := slices.ContainsFunc(s.Disks[:i], func(other disk.Space) bool { return isSameFileSystem(d, other) })

@@ -90,6 +90,9 @@ func login(ctx context.Context, c Config) (*conn, error) {
 		isRefused := errors.As(err, new(refusal))
 		isFinal := !isRefused || (usual.isEmpty() && errors.Is(err, errHostKey))
 		if isFinal && (!a.lastResort || len(refusals) == 0) {
+			if isRefused { // do not ask about that key again
+				c.Passwords.exhausted.Store(c.routeKey(), true)
+			}
 			return nil, err
 		}
 		if !a.lastResort || len(refusals) == 0 { // or it would only repeat the first errors

@@ -95,17 +95,26 @@ func TestWhereSSHWorks(t *testing.T) {
 }
 
 // A second factor cannot be repeated for each command, so people leave a master running.
-func TestRunningMasterIsUsed(t *testing.T) {
-	s := startSSHD(t)
-	sockets := testenv.Must(os.MkdirTemp("", "ssh")) // the path of a socket must be short
-	defer func() { testenv.Check(t, os.RemoveAll(sockets)) }()
-	home(t, fmt.Sprintf("Host cp1\nHostName 127.0.0.1\nPort %d\nUserKnownHostsFile %s\nControlPath %s/%%C\n", s.port, s.known, sockets))
-	testenv.Start(t, exec.Command("ssh", sshArgs("cp1", "-M", "-N", "-i", s.key)...))
-	for ctx := within(t, 20*time.Second); exec.Command("ssh", sshArgs("cp1", "-O", "check")...).Run() != nil; {
+// controlPath returns that setting, with a directory whose path is short enough for sockets.
+func controlPath(t *testing.T) string {
+	sockets := testenv.Must(os.MkdirTemp("", "ssh"))
+	t.Cleanup(func() { testenv.Check(t, os.RemoveAll(sockets)) })
+	return "ControlPath " + sockets + "/%C\n"
+}
+
+func startOwnMaster(t *testing.T, name, key string) {
+	testenv.Start(t, exec.Command("ssh", sshArgs(name, "-M", "-N", "-i", key)...))
+	for ctx := within(t, 20*time.Second); exec.Command("ssh", sshArgs(name, "-O", "check")...).Run() != nil; {
 		if !wait.Sleep(ctx, 20*time.Millisecond) {
 			t.Fatal("the master has not started")
 		}
 	}
+}
+
+func TestRunningMasterIsUsed(t *testing.T) {
+	s := startSSHD(t)
+	home(t, fmt.Sprintf("Host cp1\nHostName 127.0.0.1\nPort %d\nUserKnownHostsFile %s\n%s", s.port, s.known, controlPath(t)))
+	startOwnMaster(t, "cp1", s.key)
 
 	h := mustConnect(t, Config{Name: "cp1", Address: "127.0.0.1", test: s.config(t).test})
 

@@ -3,7 +3,6 @@ package host
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"net"
 	"net/netip"
@@ -208,23 +207,25 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 	}
 
 	plain, inferred := routes[0], routes[1]
-	samePath := plain.samePath(inferred)
 	cache := routeCacheOf(plain, inferred)
 	worked := cache.read()
-
-	if worked == byInference {
-		n, err := loginBy(ctx, inferred)
-		if samePath && errors.As(err, new(refusal)) { // on another path, the address may be that of another machine
-			cache.write("")
-		}
-		if e, is := errors.AsType[*Error](err); is && !samePath {
-			with := *e
-			with.Err = fmt.Errorf("%w; to try %s directly, delete %s", e.Err, plain.Address, cache)
-			return nil, &with
-		}
-		return n, err
+	if worked != byInference {
+		return loginByEither(ctx, plain, inferred, cache, worked)
 	}
 
+	n, err := loginBy(ctx, inferred)
+	if !plain.samePath(inferred) { // the address may be that of another machine
+		return n, amend(err, "; to try %s directly, delete %s", plain.Address, cache)
+	}
+	if errors.As(err, new(refusal)) {
+		cache.write("")
+	}
+	return n, err
+}
+
+// loginByEither tries the plain route and then the inferred one, and notes which has worked.
+func loginByEither(ctx context.Context, plain, inferred Config, cache loginCache, worked string) (*conn, error) {
+	samePath := plain.samePath(inferred)
 	if !samePath {
 		inferred = inferred.verifiedLike(plain, worked == byAddress)
 	}
@@ -264,11 +265,9 @@ func loginByAny(ctx context.Context, routes []Config) (*conn, error) {
 	if worked == "" && otherErr != nil && inferred.explainsMore(err, otherErr) {
 		return nil, otherErr
 	}
-	if e, is := errors.AsType[*Error](err); is && worked == byAddress && errors.Is(otherErr, errHostKey) {
-		with := *e
-		with.Err = fmt.Errorf("%w; another route may lead to another machine: %s; if it is the right one, first delete %s",
-			e.Err, Reason(otherErr, plain.Name), cache)
-		return nil, &with
+	if worked == byAddress && !samePath && errors.Is(otherErr, errHostKey) {
+		return nil, amend(err, "; the SSH settings for %s may lead to another machine: %s; if it is the right one, first delete %s",
+			inferred.own.name, Reason(otherErr, plain.Name), cache)
 	}
 	return nil, err
 }
@@ -280,11 +279,15 @@ func (c Config) samePath(other Config) bool {
 // verifiedLike makes an inferred route trust only what the plain one trusts, if that knows the host. Otherwise another site's machine with
 // the same address could stand in for a node that is down.
 func (c Config) verifiedLike(plain Config, hasWorked bool) Config {
-	hasOwnKnownHosts := !slices.Equal(c.own.known, plain.own.known) || c.own.forgetsKeys
-	if hasOwnKnownHosts && (hasWorked || plain.hasRecordedKey()) {
+	hasSameFiles := slices.Equal(c.own.known, plain.own.known)
+	trustsOtherKeys := !hasSameFiles || c.own.acceptsAnyKey
+	if trustsOtherKeys && (hasWorked || plain.hasRecordedKey()) {
 		c.own.known = plain.own.known
+		if hasSameFiles { // the default file counts on both routes
+			c.own.known = plain.own.userKnownHosts()
+		}
 		c.own.onlyKnown = true
-		c.own.shown = append(slices.Clone(c.own.shown), "but the known hosts of "+plain.Address)
+		c.own.shown = append(slices.Clone(c.own.shown), "but the host key must be trusted for "+plain.Address)
 	}
 
 	if hasWorked {

@@ -175,12 +175,32 @@ func TestPathIsNotCachedForAnUnidentifiedCluster(t *testing.T) {
 	}
 }
 
-func TestMasterOfAnAliasWithoutKnownHostsIsNotUsed(t *testing.T) {
-	plain := Config{Address: "10.0.0.11"}.withDefaults()
-	alias := plain.with("prod-w1", settings{"proxyjump": {"bastion"}, "userknownhostsfile": {os.DevNull}})
+// The address has worked, and an alias now leads to a machine whose key is not trusted for it.
+func TestMasterThatAcceptedAnyKeyIsNotUsed(t *testing.T) {
+	testenv.Binary(t, "socat")
+	s := startSSHD(t)
+	otherKey := testenv.Must(ssh.NewSignerFromKey(newKey(t))).PublicKey()
+	closed := testenv.FreeAddress(t).Port
 
-	if !alias.verifiedLike(plain, true).own.onlyKnown {
-		t.Error("ssh would verify no key")
+	for name, settings := range map[string]string{
+		"no strict checking": "StrictHostKeyChecking no",
+		"no known hosts":     "StrictHostKeyChecking accept-new\nUserKnownHostsFile /dev/null",
+	} {
+		t.Run(name, func(t *testing.T) {
+			known := s.write(t, "usual", knownhosts.Line([]string{fmt.Sprintf("127.0.0.1:%d", closed)}, otherKey)+"\n")
+			home(t, fmt.Sprintf("Host prod-w1\nHostName 127.0.0.1\nProxyCommand socat - TCP:%s\n%s\n%s"+
+				"Host *\nPort %d\nUserKnownHostsFile %s\n", s.addr(), settings, controlPath(t), closed, known))
+			startOwnMaster(t, "prod-w1", s.key)
+			c := Config{Name: "w1", Address: "127.0.0.1", CacheDir: t.TempDir(), Cluster: "prod", test: s.config(t).test}
+			routes := routesTo(t.Context(), c)
+			routes[0].own.known = routes[1].own.known // different files alone would prevent its use
+			routes[1].worked = "with ssh"
+			routeCacheOf(routes[0], routes[1]).write(byAddress)
+
+			_, err := loginByAny(t.Context(), routes)
+
+			mentions(t, err, "the SSH settings for prod-w1 may lead to another machine")
+		})
 	}
 }
 

@@ -41,7 +41,7 @@ type sshSettings struct {
 	standsFor      string // the host's address in the cluster file, if these settings were inferred from another name
 
 	passwordWithheld bool // the cluster file has a password, which is not for this route
-	forgetsKeys      bool // UserKnownHostsFile is /dev/null
+	acceptsAnyKey    bool // ssh does not check host keys strictly, or keeps none
 	onlyKnown        bool // known, or else the default file, replaces the files that would be used
 }
 
@@ -210,11 +210,11 @@ func (c Config) with(name string, set settings) Config {
 				c.own.known = append(c.own.known, f)
 			}
 		}
-		c.own.forgetsKeys = len(c.own.known) == 0
 		note("UserKnownHostsFile", strings.Join(c.own.known, " "))
 	}
 	c.own.alias = note("HostKeyAlias", one("hostkeyalias"))
 	c.own.acceptNew = one("stricthostkeychecking") == "accept-new"
+	c.own.acceptsAnyKey = one("stricthostkeychecking") == "false" || one("userknownhostsfile") == os.DevNull
 	switch jump, command := one("proxyjump"), one("proxycommand"); {
 	case c.Jump != "" || jump+command == "":
 	case jump != "":
@@ -267,11 +267,20 @@ func (c Config) shown() string {
 
 // hint adds to an error the settings that came from the SSH configuration rather than the cluster file.
 func (c Config) hint(err error) error {
-	e, is := err.(*Error)
-	if !is || len(c.own.shown) == 0 {
+	if len(c.own.shown) == 0 {
 		return err
 	}
-	with := *e
-	with.Err = fmt.Errorf("%w (from your SSH configuration: %s)", e.Err, strings.Join(c.own.shown, ", "))
-	return &with
+	return amend(err, " (from your SSH configuration: %s)", strings.Join(c.own.shown, ", "))
+}
+
+// amend appends text to the message of an *Error, and returns any other error as it is.
+func amend(err error, format string, args ...any) error {
+	e, ok := err.(*Error)
+	if !ok {
+		return err
+	}
+
+	amended := *e
+	amended.Err = fmt.Errorf("%w%s", e.Err, fmt.Sprintf(format, args...))
+	return &amended
 }

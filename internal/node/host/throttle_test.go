@@ -121,7 +121,14 @@ func (b *bottleneck) relay(from, to net.Conn) {
 
 // BenchmarkQueryDuringUploads runs a script of 40 kB while four uploads share a link of 100 ms and 10 Mbit/s to a ProxyJump host.
 func BenchmarkQueryDuringUploads(b *testing.B) {
-	const size, uploads = 6 << 20, 4
+	for _, uploads := range []int{1, 4} {
+		b.Run(fmt.Sprint(uploads), func(b *testing.B) { queryDuringUploads(b, uploads) })
+	}
+}
+
+func queryDuringUploads(b *testing.B, uploads int) {
+	const total = 24 << 20
+	size := total / uploads
 	s := startSSHD(b)
 	up := &bottleneck{rate: 10e6 / 8, delay: 50 * time.Millisecond}
 	down := &bottleneck{rate: up.rate, delay: up.delay}
@@ -139,7 +146,7 @@ func BenchmarkQueryDuringUploads(b *testing.B) {
 
 	content := make([]byte, size)
 	testenv.Must(rand.Read(content))
-	blob := Blob{Path: s.write(b, "blob", string(content)), SHA256: Sum(content), Size: size}
+	blob := Blob{Path: s.write(b, "blob", string(content)), SHA256: Sum(content), Size: int64(size)}
 	query := func() float64 {
 		begun := time.Now()
 		testenv.Must(Output(b.Context(), hosts[0], Script{Text: "true # " + strings.Repeat("x", 40_000)}))
@@ -165,7 +172,9 @@ func BenchmarkQueryDuringUploads(b *testing.B) {
 			}
 		}
 		b.ReportMetric(idle, "s/idle-query")
+		slices.Sort(times)
+		b.ReportMetric(times[len(times)/2], "s/median-query")
 		b.ReportMetric(slices.Max(times), "s/slowest-query")
-		b.ReportMetric(size*uploads/time.Since(begun).Seconds()/up.rate, "of-link-rate")
+		b.ReportMetric(total/time.Since(begun).Seconds()/up.rate, "of-link-rate")
 	}
 }
