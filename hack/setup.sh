@@ -73,6 +73,8 @@ mke2fs e2fsprogs
 [ -n "${1:-}" ] || needs+="
 dnf dnf
 rpmbuild rpm
+genisoimage genisoimage
+sfdisk fdisk
 createrepo_c createrepo-c
 "
 export PATH=$PATH:/usr/sbin:/sbin

@@ -88,6 +88,7 @@ func labUp() *cobra.Command {
 	f.IntVar(&o.Machines, "vm", 0, "how many of the hosts, starting with the first, are virtual machines (see: quorate lab -h)")
 	f.StringVar(&o.IP, "ip", "4", "the hosts' IP families: 4, 6 or dual")
 	f.BoolVar(&o.Cloud, "cloud", false, "set up the virtual machines like cloud instances: cloud-init, netplan, systemd-resolved, ufw, sudo")
+	f.StringVar(&o.CloudImage, "cloud-image", "", "boot the virtual machines from this file, a distribution's cloud image")
 	f.BoolVar(&o.SELinux, "selinux", false, "give the virtual machines SELinux, firewalld and NetworkManager")
 	f.StringSliceVar(&o.Packages, "packages", nil, "more Debian packages to install on all hosts")
 	f.StringVar(&o.Dir, "dir", "", "the directory for the cluster file and its key (default: the current directory)")

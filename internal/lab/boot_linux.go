@@ -36,6 +36,10 @@ var coalescedTimers = imageFile{"/etc/systemd/system.conf.d/quorate-lab-timers.c
 
 // create creates a host's file system: an overlay on the image, with the host's identity files. hostKey is its private SSH host key.
 func (l *Lab) create(ctx context.Context, h Host, hostKey, authorized string) error {
+	if h.CloudImage != "" {
+		return l.createFromCloudImage(ctx, h, hostKey, authorized)
+	}
+
 	identity := []imageFile{
 		{"/etc/hostname", h.Name + "\n", 0o644},
 		{"/etc/hosts", "127.0.0.1 localhost\n::1 localhost\n" + h.Address.String() + " " + h.Name + "\n", 0o644},

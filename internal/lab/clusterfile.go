@@ -75,6 +75,8 @@ spec:
 		user := ""
 		if h.Cloud {
 			user = ", ssh: {user: " + cloudUser + "}"
+		} else if h.CloudImage != "" {
+			user = ", ssh: {user: " + cloudImageUser + "}"
 		}
 		if h.Second.IsValid() {
 			user += fmt.Sprintf(", secondAddress: %q", h.Second)

@@ -18,6 +18,7 @@ type Options struct {
 	OS            []string          // "debian:13" for all hosts, or "cp1=debian:11" for one; the last match wins
 	Machines      int               // how many hosts, from the first, are QEMU VMs instead of containers
 	Cloud         bool              // the VMs are set up like cloud instances
+	CloudImage    string            // the file from which the VMs boot, instead of an image that the lab builds
 	SELinux       bool              // the VMs have SELinux, firewalld and NetworkManager
 	Packages      []string          // more Debian packages for all hosts
 	IP            string            // the hosts' IP families: "4" (or ""), "6" or "dual"
@@ -80,6 +81,8 @@ type Host struct {
 	Machine bool       `json:"machine,omitempty"` // a QEMU VM with its own kernel, rather than a container
 	Cloud   bool       `json:"cloud,omitempty"`   // a VM that cloud-init sets up
 	SELinux bool       `json:"selinux,omitempty"` // a VM with SELinux, firewalld and NetworkManager
+	// CloudImage is the file from which a VM boots. Its Image then only tells whether KVM works.
+	CloudImage string `json:"cloudImage,omitempty"`
 	// Packages are installed in addition to those of its kind.
 	Packages []string `json:"packages,omitempty"`
 }

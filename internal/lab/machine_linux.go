@@ -104,25 +104,35 @@ func (l *Lab) qemu(ctx context.Context, h Host) ([]string, error) {
 			return nil, fmt.Errorf("connect its network interface: %w", err)
 		}
 	}
-	address := h.Address.As4()
 	drive := func(file, more string) string {
 		return "if=virtio,file=" + strings.ReplaceAll(filepath.Join(l.hostDir(h.Name), file), ",", ",,") + more
 	}
 	return append(slices.Concat([]string{emulator, "-name", machineName(l.Subnet, h.Name)}, cpu, h.bootArguments()),
-		"-smp", "2", "-m", "2048", "-nodefaults", "-no-user-config", "-display", "none", "-serial", "stdio",
+		"-smp", "2", "-m", h.memory(), "-nodefaults", "-no-user-config", "-display", "none", "-serial", "stdio",
 		// cache=unsafe is enough: flushed data is in this machine's page cache, which outlives the guest.
 		"-drive", drive("disk", ",format=qcow2,discard=unmap,cache=unsafe"),
 		"-drive", drive("identity", ",format=raw,readonly=on"),
 		"-netdev", "tap,id=net,script=no,downscript=no,ifname="+link,
-		"-device", fmt.Sprintf("virtio-net-pci,netdev=net,mac=52:54:00:71:%02x:%02x", l.Subnet, address[3]),
+		"-device", "virtio-net-pci,netdev=net,mac="+l.macAddress(h),
 		"-device", "virtio-rng-pci", "-qmp", "unix:"+l.monitor(h.Name)+",server=on,wait=off",
 	), nil
 }
 
 // bootArguments returns the arguments with which QEMU loads GRUB, or else the kernel.
 func (h Host) bootArguments() []string {
+	if h.CloudImage != "" {
+		return []string{"-device", "VGA"} // the BIOS starts the image's own boot loader, which may expect a display
+	}
 	if slices.Contains(h.Packages, grubPackage) {
 		return []string{"-kernel", filepath.Join(h.Image, grubImage)}
 	}
 	return []string{"-kernel", filepath.Join(h.Image, "vmlinuz"), "-initrd", filepath.Join(h.Image, "initrd"), "-append", h.kernelParameters()}
+}
+
+// memory returns a VM's memory in MiB. Some distributions reserve a part for a crash kernel.
+func (h Host) memory() string {
+	if h.CloudImage != "" {
+		return "3072"
+	}
+	return "2048"
 }

@@ -65,7 +65,7 @@ func planHosts(o Options, subnet int) ([]Host, error) {
 	for i := range o.Machines {
 		hosts[i].Machine, hosts[i].Cloud, hosts[i].SELinux = true, o.Cloud, o.SELinux
 	}
-	return hosts, cmp.Or(chooseOS(hosts, o.OS), chooseFamilies(hosts, o))
+	return hosts, cmp.Or(chooseOS(hosts, o.OS), chooseFamilies(hosts, o), chooseCloudImage(hosts, o))
 }
 
 // chooseOS assigns each host its operating system release.

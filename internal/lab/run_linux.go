@@ -43,6 +43,9 @@ func checkMachine(o Options) error {
 		}
 		maps.Copy(wanted, machineTools)
 	}
+	if o.CloudImage != "" {
+		wanted["genisoimage"] = "genisoimage"
+	}
 	for tool, pkg := range wanted {
 		if _, err := exec.LookPath(tool); err != nil {
 			missing, packages = append(missing, tool), append(packages, pkg)

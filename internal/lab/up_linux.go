@@ -21,7 +21,7 @@ import (
 // Up creates a lab and returns when root can log in to every host. It first removes the leftovers of a killed run with the same name. On
 // an error or cancellation, it removes whatever it has created.
 func Up(ctx context.Context, o Options) (_ *Lab, err error) {
-	planned, err := checkOptions(o)
+	planned, err := checkOptions(ctx, o)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func Up(ctx context.Context, o Options) (_ *Lab, err error) {
 }
 
 // checkOptions returns the hosts that o asks for, if this machine can run them.
-func checkOptions(o Options) ([]Host, error) {
+func checkOptions(ctx context.Context, o Options) ([]Host, error) {
 	if err := checkName(o.Name); err != nil {
 		return nil, err
 	}
@@ -69,12 +69,18 @@ func checkOptions(o Options) ([]Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	return planned, checkMachine(o)
+	if err := checkMachine(o); err != nil {
+		return nil, err
+	}
+	if o.CloudImage != "" {
+		_, err = inspectDisk(ctx, planned[0].CloudImage)
+	}
+	return planned, err
 }
 
 // BuildImages builds the hosts' file systems ahead of Up, which otherwise builds them itself.
 func BuildImages(ctx context.Context, o Options) error {
-	planned, err := checkOptions(o)
+	planned, err := checkOptions(ctx, o)
 	for i := 0; err == nil && i < len(planned); i++ {
 		_, err = planned[i].recipe().image(ctx, o)
 	}
