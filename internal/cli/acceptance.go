@@ -47,7 +47,7 @@ network plugin must run as a DaemonSet, so that new nodes get it.
 
 If the test fails or is killed, the cluster stays on the hosts, and its file in a new directory
 here. Exit codes: 0 passed, 1 failed, 3 refused.`,
-		Example: "  quorate acceptance ubuntu@10.0.0.11 ubuntu@10.0.0.12 ubuntu@10.0.0.13 >report.txt\n  quorate acceptance -f spare.yaml",
+		Example: "  quorate acceptance root@10.0.0.11 root@10.0.0.12 root@10.0.0.13 >report.txt\n  quorate acceptance -f spare.yaml",
 	}
 	f := cmd.Flags()
 	f.StringVarP(&a.file, "file", "f", "", "a cluster file with the hosts, instead of addresses")

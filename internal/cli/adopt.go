@@ -54,7 +54,8 @@ Control planes that run as hand-written systemd units are also recognized. Hosts
 leave such a cluster, its certificates are renewed, and it can be upgraded; its flags cannot be
 changed through the file.`,
 		Example: `  quorate adopt --host root@10.0.0.11 --accept-new --output cluster.yaml
-  quorate adopt --host admin@10.0.0.11 --ssh-key ~/.ssh/prod --report report.txt --output cluster.yaml`,
+  quorate adopt --host admin@10.0.0.11 --ssh-key ~/.ssh/prod \
+    --report report.txt --output cluster.yaml`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.run(cmd) },
 	}

@@ -97,7 +97,7 @@ func backupListCommand() *cobra.Command {
 		Short: "List the clusters, snapshots and recoverable times in a location",
 		Long: `List what a location holds. This checks signatures, but downloads no data and needs no
 private key; quorate backup verify does the rest.` + locationHelp,
-		Example: "  quorate backup list " + exampleLocation + " --s3-profile backup-reader",
+		Example: "  quorate backup list " + exampleLocation + " --s3-profile reader",
 		Args:    cobra.ExactArgs(1),
 	}
 	b.flags(cmd)
@@ -126,7 +126,7 @@ func backupVerifyCommand() *cobra.Command {
 		Short: "Download, decrypt and check a backup",
 		Long: `Rebuild the snapshot and the keys in a temporary directory, as a restore would, and decrypt
 a Secret with them. Exits with 1 if that fails, or if a damaged or forged archive was found.` + locationHelp,
-		Example: "  quorate backup verify " + exampleLocation + " -i backup.key --kubeconfig ~/.kube/config",
+		Example: "  quorate backup verify " + exampleLocation + " -i backup.key \\\n    --kubeconfig ~/.kube/config",
 		Args:    cobra.ExactArgs(1),
 	}
 	b.flags(cmd)

@@ -28,7 +28,7 @@ directory NAME-restore, for you to enter the new hosts. With --file, it continue
 restore does: it shows the plan and asks for the cluster's name. After an interruption, run the
 same command again.` + restoreHelp + locationHelp,
 		Example: "  quorate backup restore " + exampleLocation + " -i backup.key\n" +
-			"  quorate backup restore " + exampleLocation + " -i backup.key -f prod-restore/cluster.yaml --at 14:05",
+			"  quorate backup restore " + exampleLocation + " -i backup.key \\\n    -f prod-restore/cluster.yaml --at 14:05",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			onHosts := cmd.Flags().Changed("file")

@@ -32,7 +32,8 @@ A backup, or a file with its keys, needs no cluster and no cluster file. With --
 cluster is used only if you pass --file. Exits with 1 if the snapshot is not usable.` + scratchHelp,
 		Example: `  quorate drill restore -f prod.yaml
   quorate drill restore nightly.db.gz
-  quorate drill restore --from ` + exampleLocation + ` -i backup.key --at 14:05`}
+  quorate drill restore --from ` + exampleLocation + ` \
+    -i backup.key --at 14:05`}
 	b.flags(cmd)
 	var backupFlags []*pflag.Flag
 	cmd.Flags().VisitAll(func(flag *pflag.Flag) { backupFlags = append(backupFlags, flag) })

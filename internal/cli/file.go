@@ -24,7 +24,8 @@ func initCommand() *cobra.Command {
 		Use:   "init",
 		Short: "Write a starter cluster file",
 		Example: `  quorate init
-  quorate init --name prod --control-plane 10.0.0.11,10.0.0.12,10.0.0.13 --worker 10.0.0.21`,
+  quorate init --name prod --control-plane 10.0.0.11,10.0.0.12,10.0.0.13 \
+    --worker 10.0.0.21`,
 		Args: cobra.NoArgs,
 	}
 	f := cmd.Flags()

@@ -41,7 +41,7 @@ A namespace or an object was deleted by mistake
     quorate undo namespace NAME
     quorate undo KIND/NAME -n NAMESPACE
 
-A service is down, certificates have expired, or a host is dead but etcd has quorum
+A service or a host is down, or certificates have expired, but etcd has quorum
   If the host will not come back, first replace it in the cluster file.
     quorate apply
   An expired CA blocks apply. Extend it first:
@@ -63,12 +63,12 @@ All control plane nodes are gone, with their disks
   Leave the workers running. Without -f, the first command only writes the cluster file
   from the backup. Enter the new hosts there, and pass it to the second command.
     quorate backup restore LOCATION -i KEY
-    quorate backup restore LOCATION -i KEY -f FILE
+    quorate backup restore LOCATION -i KEY -f FILE --accept-new
   With a snapshot and SNAPSHOT.keys.tar instead, enter the new hosts in your own file:
-    quorate etcd restore SNAPSHOT
+    quorate etcd restore SNAPSHOT --accept-new
 
 Each command shows its plan and asks before it changes the cluster. quorate cannot recover
-or restore an unmanaged etcd, and restores hand-written units only onto new hosts.
+or restore an unmanaged etcd.
 
 Nothing is wrong, and you want to be prepared
   The commands above may have to download or build binaries. Fetch those now and after

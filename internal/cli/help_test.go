@@ -9,9 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// Every command's help has an example, and -o has the same meaning everywhere.
+// Every command's help has an example and fits a terminal, and -o has the same meaning everywhere.
 func TestHelp(t *testing.T) {
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
@@ -23,6 +25,11 @@ func TestHelp(t *testing.T) {
 		}
 		if regexp.MustCompile(`(?i)^` + c.Name() + ` \w+s `).MatchString(c.Long) {
 			t.Errorf("%s: begin its help in the imperative", c.CommandPath())
+		}
+		for line := range strings.Lines(helpOf(t, strings.TrimPrefix(c.CommandPath(), "quorate"))) {
+			if len(strings.TrimSuffix(line, "\n")) > helpWidth {
+				t.Errorf("%s: this line of its help is too long:\n%s", c.CommandPath(), line)
+			}
 		}
 		if f := c.Flags().ShorthandLookup("o"); f != nil && f.Value.Type() != "format" {
 			t.Errorf("%s: -o is --%s", c.CommandPath(), f.Name)
@@ -53,7 +60,8 @@ func TestHelpInAnEmergency(t *testing.T) {
 		"undo": prepare, "history": prepare, "drill restore": prepare,
 		"etcd recover": prepare, "etcd restore": prepare, "backup restore": prepare,
 	} {
-		if got := helpOf(t, words); !regexp.MustCompile(want).MatchString(got) {
+		wrapped := regexp.MustCompile(strings.ReplaceAll(want, " ", `\s`))
+		if got := helpOf(t, words); !wrapped.MatchString(got) {
 			t.Errorf("quorate help %s does not match %s:\n%s", words, want, got)
 		}
 	}
@@ -165,4 +173,40 @@ func TestHintsLeadWithTheClosestCommand(t *testing.T) {
 			t.Errorf("%q does not begin with %s", got, want)
 		}
 	}
+}
+
+func TestReflow(t *testing.T) {
+	long := strings.Repeat("word ", 15) + "word"
+	text := "One\ntwo.\n\nHeading\n  " + long + "\n  end:\n    quorate a\n    quorate b"
+
+	want := "One two.\n\nHeading\n  " + strings.TrimSuffix(long, " word") + "\n  word end:\n    quorate a\n    quorate b"
+	if got := reflow(text); got != want {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}
+
+func TestSSHAndS3FlagsAreGrouped(t *testing.T) {
+	want := regexp.MustCompile(`(?s)\nFlags:\n.*--skip-invalid.*\nSSH flags:\n +--accept-new .*\nS3 flags:\n +--s3-ca .*\nGlobal flags:\n`)
+	if got := helpOf(t, "backup restore"); !want.MatchString(got) {
+		t.Errorf("the help does not match %s:\n%s", want, got)
+	}
+}
+
+func TestEveryOverrideIsInTheManual(t *testing.T) {
+	_, table, _ := strings.Cut(string(testenv.ReadFile(t, "../../docs/commands.md")), "\n## Overrides\n")
+	override := regexp.MustCompile(`^(accept|ignore|force|skip|allow)-`)
+
+	var walk func(*cobra.Command)
+	walk = func(c *cobra.Command) {
+		c.Flags().VisitAll(func(f *pflag.Flag) {
+			onlyFetchesLess := f.Name == "skip-metrics-server"
+			if override.MatchString(f.Name) && !onlyFetchesLess && !strings.Contains(table, "\n| `--"+f.Name) {
+				t.Errorf("docs/commands.md does not say what %s --%s risks", c.CommandPath(), f.Name)
+			}
+		})
+		for _, sub := range c.Commands() {
+			walk(sub)
+		}
+	}
+	walk(Command())
 }

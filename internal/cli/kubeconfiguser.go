@@ -38,7 +38,8 @@ A certificate cannot be revoked, so keep its lifetime short.
 The API does not sign certificates for the group system:masters, which bypasses RBAC. If you
 request that group, the certificate is issued directly from the cluster's CA.`,
 		Example: `  quorate kubeconfig user ann --group developers --for 8h --to ann.kubeconfig
-  quorate kubeconfig user ci --role edit --namespace shop --for 1h --to ci.kubeconfig`,
+  quorate kubeconfig user ci --role edit --namespace shop --for 1h \
+    --to ci.kubeconfig`,
 		Args: cobra.ExactArgs(1),
 	}
 	a.flags(cmd)

@@ -41,7 +41,8 @@ run it again after any interruption. The host's previous data is backed up. It r
 while etcd has quorum.` + restoreHelp,
 		Example: `  quorate etcd recover -f prod.yaml
   quorate etcd recover -f prod.yaml --host cp2
-  quorate etcd recover -f prod.yaml --from-snapshot cp1:` + layout.Quorate().Snapshots + `/20261121T051644Z.db`,
+  quorate etcd recover -f prod.yaml \
+    --from-snapshot cp1:` + layout.Quorate().Snapshots + `/20261121T051644Z.db`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return r.run(cmd) },
 	}
@@ -71,7 +72,7 @@ keys from another cluster are refused.
 
 With --at, the snapshot is first rebuilt from the changes that the hosts have recorded
 (spec.keep.history). etcd history lists the times that are available.` + restoreHelp,
-		Example: `  quorate etcd restore -f prod.yaml cp1:` + layout.Quorate().Snapshots + `/20261121T051644Z.db
+		Example: `  quorate etcd restore cp1:` + layout.Quorate().Snapshots + `/20261121T051644Z.db
   quorate etcd restore -f prod.yaml --host cp2 ./before-upgrade.db
   quorate etcd restore -f prod.yaml --at "10m ago"`,
 		Args: func(cmd *cobra.Command, args []string) error {

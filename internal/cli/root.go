@@ -118,11 +118,13 @@ func Command() *cobra.Command {
 	root := &cobra.Command{
 		Use: "quorate",
 		Example: `  # Check an existing cluster without changing it
+  quorate doctor --host root@10.0.0.11 --accept-new
   quorate adopt --host root@10.0.0.11 --accept-new --output cluster.yaml
   quorate status
 
   # Create a new cluster
-  quorate init --name prod --control-plane 10.0.0.11,10.0.0.12,10.0.0.13 --worker 10.0.0.21
+  quorate init --name prod --control-plane 10.0.0.11,10.0.0.12,10.0.0.13 \
+    --worker 10.0.0.21
   quorate apply`,
 		Short: "Highly available Kubernetes control planes on your own machines",
 		Long: `quorate creates, changes and repairs highly available Kubernetes control planes on your
@@ -136,6 +138,7 @@ If something is down or lost, run: quorate help recovery`,
 	}
 	root.SetVersionTemplate("quorate {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)
+	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { fmt.Fprint(cmd.OutOrStdout(), helpText(cmd)) })
 	root.PersistentFlags().Int(timeoutFactorFlag, 1, "multiply all time limits, for slow hosts or links (or set "+timeoutFactorVariable+")")
 	section(root, "Set up", adoptCommand(), initCommand(), validateCommand(), artifactsCommand(), kubeconfigCommand())
 	section(root, "Change", planCommand(), applyCommand(), rollCommand(), rotateCommand(), tokenCommand(), forgetCommand(), leaveCommand())

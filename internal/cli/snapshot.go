@@ -156,7 +156,8 @@ needs no cluster. The snapshot may be compressed (gzip, zstd, bzip2, xz), in a t
 archive, a copy of member/snap/db, or an etcd data directory.
 
 Exits with 1 if the snapshot is broken, and then names the newest intact one if it finds any.`,
-		Example: `  quorate etcd snapshot verify cp1:` + layout.Quorate().Snapshots + `/20261121T060000Z.db
+		Example: `  quorate etcd snapshot verify \
+    cp1:` + layout.Quorate().Snapshots + `/20261121T060000Z.db
   quorate etcd snapshot verify ./prod.db.gz`,
 		Args: cobra.ExactArgs(1),
 	}

@@ -37,7 +37,8 @@ minutes, and after that the newest snapshot is used. --dry-run already saves wha
 If it is interrupted, run it again. With --dry-run, it exits with 2 if there is something to do.` + scratchHelp,
 		Example: `  quorate undo namespace shop
   quorate undo deployment/web -n shop --dry-run
-  quorate undo crd/certificates.cert-manager.io --include certificates.cert-manager.io --snapshot last-night.db`,
+  quorate undo crd/certificates.cert-manager.io \
+    --include certificates.cert-manager.io --snapshot last-night.db`,
 	}
 	past.flags(cmd)
 	cmd.Flags().StringVar(&at, "at", "", "use this moment instead of the one before the deletion: a time, such as 14:05, or a revision")
