@@ -34,8 +34,8 @@ func testKubesprayOptions(t *testing.T, c *cluster) {
 	c.on(t, "w2", `ls /data/pods/*/volumes`) // where a storage driver's DaemonSet looks for them
 	c.nothingToDo(t)
 	c.edit(t, func(f *spec.Cluster) { delete(f.Spec.Adopted.Paths, "kubeletRoot") })
-	c.plan(t).want(t, 2).says(t, "apply cluster (changed)", "1 stage, 1 step,") // no kubelet restarts
-	c.podsWork(t, "cp2", "cp1", "w2")                                           // with kubectl exec, through the new API server
+	c.plan(t).want(t, 2).says(t, "store the cluster file (changed)", "1 stage, 1 step,") // no kubelet restarts
+	c.podsWork(t, "cp2", "cp1", "w2")                                                    // with kubectl exec, through the new API server
 	c.on(t, "cp2", `grep -q '"subresource":"exec"' /var/log/kubernetes/audit/api.log`)
 
 	c.leaves(t, "cp1")

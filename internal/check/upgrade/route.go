@@ -111,7 +111,7 @@ func (s Stage) action() string {
 		versions += ", one minor version at a time"
 	}
 	if s.Manual {
-		return "Upgrade manually to " + versions + " (docs/old-clusters.md)"
+		return "Upgrade manually to " + versions + " (docs/manual-upgrade.md)"
 	}
 	return strings.Join(append([]string{"quorate upgrades to " + versions}, s.Changes...), "; ")
 }

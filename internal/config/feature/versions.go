@@ -51,7 +51,7 @@ var ByVersion = []Versions{
 			Fix: "restore a snapshot with quorate etcd restore instead"},
 	}),
 	before(release.Upgrades, map[Feature]model.Problem{
-		UpgradeFrom: {What: "quorate cannot upgrade %s to another minor version (" + oldClusters + " describes the manual upgrade to " +
+		UpgradeFrom: {What: "quorate cannot upgrade %s to another minor version (docs/manual-upgrade.md describes the way to " +
 			release.Upgrades.String() + ")"},
 	}),
 	before(release.BoundPodTokens, map[Feature]model.Problem{

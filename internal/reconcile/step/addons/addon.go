@@ -38,6 +38,9 @@ type Addon struct {
 
 func (s Addon) About() plan.About {
 	a := plan.About{Kind: "addon-" + s.Name, Host: s.ID, Title: "apply " + s.Name, Why: s.why, ChangesObjects: true}
+	if s.Name == goal.ClusterAddon {
+		a.Title = "store the cluster file"
+	}
 	a.Reconciles = s.why != "" // it has been applied before
 	if s.updatesProxy {
 		a.DeletesProxyPod = true
