@@ -18,11 +18,11 @@ LDFLAGS := -s -w -X $(STAMP).Version=$(VERSION) -X $(STAMP).Commit=$(COMMIT) -X 
 QUORATE := bin/quorate
 
 .DEFAULT_GOAL := help
-.PHONY: help setup build artifacts image demo demo-down soak drill lint bench bench-faults bench-lb bench-vip recordings versions release clean
-.PHONY: install site pictures testsum test test-changed test-stale test-all test-release test-search scenario scenarios unproven stale-warning
+.PHONY: help setup build artifacts image demo demo-down soak drill lint vulncheck bench bench-faults bench-lb bench-vip recordings versions release clean
+.PHONY: install site pictures testsum test test-changed test-stale test-all test-release test-search test-downloads scenario scenarios unproven stale-warning
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 setup: ## install missing prerequisites for building, testing and labs (root, apt)
 	@hack/setup.sh $(SETUP_FOR)
@@ -63,6 +63,7 @@ TEST := QUORATE_TEST_STRICT=1 bin/testsum
 UNIT := hack/lint.sh 'GOGC=400 go test -json -vet=off -p 4 -parallel 8 ./...'
 E2E  := go test -tags lab -count=1 -timeout 0 ./test/e2e
 PART := $(if $(SHARD),-shard $(SHARD))
+RESUME := -resume
 LISTING := sed -n 's/^e2e: //p; /_test.go:/p'
 # The long suites use quorate's default version of Kubernetes, the others the one that is quickest to get.
 test-all test-changed test-stale test-release unproven stale-warning: export QUORATE_E2E_KUBERNETES ?= default
@@ -85,8 +86,8 @@ test-stale: setup artifacts testsum ## the scenarios that have gone longest with
 test-all: setup artifacts testsum ## lint, unit tests and the lives of six kinds of cluster; resumes; SHARD=1/4 runs a part
 	@$(TEST) $(UNIT) '$(E2E) -json -record -resume -select all $(PART)'
 
-test-release: setup artifacts testsum ## make test-all, all combinations, crash trials, drills and fuzzing; resumes and shards likewise
-	@$(TEST) $(UNIT) '$(E2E) -json -record -resume -select release $(PART)'
+test-release: setup artifacts testsum ## make test-all, all combinations, crash trials, drills and fuzzing; resumes unless RESUME= is given; shards likewise
+	@$(TEST) $(UNIT) '$(E2E) -json -record $(RESUME) -select release $(PART)'
 
 test-search: ## kills, drills, the soak test and fuzzing in turn, with new seeds, for MINUTES=60; NAME="soak" selects some
 	@hack/search.sh $(or $(MINUTES),60) $(or $(NAME),trials-sample drill-sample soak fuzz)
@@ -101,7 +102,8 @@ unproven: ## list the scenarios of TIER=release that lack a pass on the code tha
 	@$(E2E) -v -dry-run -resume -select '$(or $(TIER),release)' | $(LISTING)
 
 stale-warning:
-	@$(E2E) -v -dry-run -resume -select release | awk '/^e2e: / { if (++n <= 10) names = names " " $$2; else if (n == 11) names = names " ..." } \
+	@$(E2E) -v -dry-run -resume -select release | awk '/^e2e: .*cannot run here: / { name = $$2; sub(/.*cannot run here: /, ""); \
+		print "note: " name " cannot run here: " $$0; next } /^e2e: / { if (++n <= 10) names = names " " $$2; else if (n == 11) names = names " ..." } \
 		END { if (n) print "warning: " n " scenarios have not passed on this code:" names "\nnext: make test-release" }' >&2 || \
 		echo "warning: could not check which scenarios have passed on this code" >&2
 
@@ -111,8 +113,16 @@ soak: setup artifacts ## change ten lab clusters, and restore each from its back
 drill: setup artifacts ## run all drills on a lab, then those with targets three times, and print a table of medians
 	@$(E2E) -v -select 'bench-drill-all bench-drills'
 
+test-downloads: build ## download the default version's binaries and images from the upstream sites, into an empty store
+	@store=$$(mktemp -d); trap 'rm -rf "$$store"' EXIT; \
+		XDG_CACHE_HOME=$$store $(QUORATE) artifacts build --source upstream --arch amd64,arm64; \
+		XDG_CACHE_HOME=$$store $(QUORATE) artifacts verify
+
 lint: ## gofmt, golangci-lint for all build tags, shellcheck, spelling, govulncheck
 	@hack/lint.sh
+
+vulncheck: ## govulncheck alone; unlike lint, this fails if it cannot query the database
+	@hack/lint.sh vulncheck
 
 bench: setup artifacts ## time everything that has a target; BENCH_RUNS=5 (more options: hack/bench.sh -h)
 	@hack/bench.sh -quorate $(QUORATE)
@@ -143,7 +153,7 @@ versions: ## update the Kubernetes and etcd version data: newest patches, remove
 site: ## build the documentation site in bin/site (needs Node.js); SERVE=1 also serves it on this machine
 	@hack/site/build.sh
 
-pictures: ## regenerate the manual's screenshots; PICTURES=plan needs no lab
+pictures: setup artifacts ## regenerate the manual's screenshots; PICTURES=plan only that one
 	@hack/pictures.sh $(or $(PICTURES),plan drill)
 
 release: ## build dist/: binaries, deb, rpm, container image, SBOM, man pages, checksums signed with SIGNING_KEY=FILE; from a clean git tree

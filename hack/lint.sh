@@ -7,6 +7,7 @@ golangci_version=2.12.2
 linted_since=73c32895
 misspell=github.com/golangci/misspell/cmd/misspell@v0.8.0
 govulncheck=golang.org/x/vuln/cmd/govulncheck@v1.11.0
+[ "${1:-}" != vulncheck ] || exec go run "$govulncheck" ${GOVULNDB:+-db "$GOVULNDB"} ./cmd/...
 failed=0
 export GOGC=${GOGC:-400} # compiler and linters take a quarter less time
 check() { # $1: name, the rest: a command that fails when something is wrong
