@@ -3,9 +3,12 @@
 package e2e
 
 import (
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"quorate.dev/quorate/internal/config/spec"
+	"quorate.dev/quorate/internal/util/testenv"
 )
 
 // The life of a cluster that kubeadm made on cp1 and w1. cp4 is a spare.
@@ -32,6 +35,20 @@ func testAdoptGrowToThree(t *testing.T, c *cluster) {
 
 	c.byHand(t, "-n", "kube-system", "rollout", "status", "daemonset/kube-proxy", "--timeout=120s")
 	c.recordLayout(t, "kubeadm grown")
+}
+
+// testPlanPage draws the plan in which one control plane node becomes three, which hack/pictures.sh puts into the README.
+func testPlanPage(t *testing.T, c *cluster) {
+	c.growsBehindBuiltin(t)
+	c.joins(t, "cp3", spec.RoleControlPlane)
+	c.edit(t, func(f *spec.Cluster) { f.Metadata.Name = "prod" })
+	page := filepath.Join(t.ArtifactDir(), "plan.html")
+
+	run(t, c.dir, "plan", "-f", c.File, "--html", page).want(t, 2)
+
+	now, afterwards, _ := strings.Cut(file(t, page), "<h2>Afterwards</h2>")
+	testenv.Contains(t, now, "Plan for prod", "losing it causes an outage")
+	testenv.Contains(t, afterwards, "if cp3 is lost", "tolerates the loss of any one host")
 }
 
 // testAdoptUpgrade upgrades adopted and added nodes by one minor version, under reads and writes.

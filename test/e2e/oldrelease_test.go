@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"quorate.dev/quorate/internal/config/spec"
 )
@@ -33,7 +34,10 @@ func buildRelease(t *testing.T, commit string, scripts ...string) string {
 // testSecondRelease: a cluster of the second release gets its OOM protection in a step that is shown, and the failover of pods.
 // The control plane does not restart.
 func testSecondRelease(t *testing.T, c *cluster) {
-	sh(t, c.dir, `"$0"/bin/quorate apply --yes -f "$1"`, buildRelease(t, secondRelease), c.File)
+	old := buildRelease(t, secondRelease)
+	sh(t, c.dir, `"$0"/bin/quorate apply --yes -f "$1"`, old, c.File)
+	c.kubectl(t, "cp1", "create", "secret", "generic", "earlier", "--from-literal=a=b")
+	sh(t, c.dir, `"$0"/bin/quorate etcd snapshot save --to old.db --with-keys -f "$1"`, old, c.File)
 	const processes = `for name in containerd etcd kube-apiserver kubelet; do pidof $name; done`
 	before := c.on(t, "cp1", processes)
 	t.Log(c.plan(t).want(t, 2).says(t, "risk: safe", "OOM killer", "quorate-lb is from another build").out)
@@ -44,6 +48,15 @@ func testSecondRelease(t *testing.T, c *cluster) {
 	c.on(t, "cp1", `for name in containerd etcd kube-apiserver; do systemctl show -p OOMScoreAdjust $name | grep -e =-99; done`)
 	run(t, c.dir, "doctor", "-f", c.File).want(t, 0)
 	testPodFailover(t, c)
+	c.restoresOldSnapshot(t)
+}
+
+// restoresOldSnapshot restores old.db, which an earlier release has saved with the Secret "earlier".
+func (c *cluster) restoresOldSnapshot(t *testing.T) {
+	c.kubectl(t, "cp1", "delete", "secret", "earlier")
+	run(t, c.dir, "etcd", "restore", "old.db", "--yes", "-f", c.File).want(t, 0)
+	c.kubectl(t, "cp1", "get", "secret", "earlier")
+	c.nothingToDo(t)
 }
 
 // testUpgradeOfQuorate takes over a cluster of the first release with a safe plan, and then changes it.
@@ -52,7 +65,9 @@ func testUpgradeOfQuorate(t *testing.T, c *cluster) {
 	c.edit(t, func(f *spec.Cluster) {
 		f.Spec.Artifacts.Versions = map[string]string{"etcd": "3.6.5", "coredns": "1.12.1"} // other tests have built these
 	})
-	sh(t, c.dir, `"$0"/bin/quorate apply --yes -f "$1"; "$0"/bin/quorate etcd snapshot save --to old.db --with-keys -f "$1"`, old, c.File)
+	sh(t, c.dir, `"$0"/bin/quorate apply --yes -f "$1"`, old, c.File)
+	c.kubectl(t, "cp1", "create", "secret", "generic", "earlier", "--from-literal=a=b")
+	sh(t, c.dir, `"$0"/bin/quorate etcd snapshot save --to old.db --with-keys -f "$1"`, old, c.File)
 	ca := c.oneCA(t)
 
 	t.Log(c.plan(t).want(t, 2).says(t, "risk: safe", "record the cluster ID").out)
@@ -71,6 +86,7 @@ func testUpgradeOfQuorate(t *testing.T, c *cluster) {
 		t.Error("the cluster has another CA")
 	}
 	run(t, c.dir, "etcd", "snapshot", "verify", "old.db").want(t, 0)
+	c.restoresOldSnapshot(t)
 }
 
 // testThirdRelease has the third release back up a busy etcd until it labels a snapshot with too low a revision. That backup restores,
@@ -104,4 +120,33 @@ func testThirdRelease(t *testing.T, c *cluster) {
 	c.nothingToDo(t)
 	run(t, c.dir, "backup", "now", "-f", c.File).want(t, 0)
 	run(t, c.dir, b.command("verify", "prod", "--all")...).want(t, 0)
+}
+
+// testFourthRelease has the fourth release adopt a kubeadm cluster, and back it up with history. The plan that takes it over is safe,
+// and a backup from before that restores.
+func testFourthRelease(t *testing.T, c *cluster) {
+	current, b := program, c.startBucket(t)
+	t.Cleanup(func() { program = current })
+
+	program = buildRelease(t, fourthRelease) + "/bin/quorate"
+	c.adopt(t)
+	c.backUpWithHistory(t, b)
+	c.converge(t)
+	c.byHand(t, "create", "secret", "generic", "earlier", "--from-literal=a=b")
+	created := time.Now()
+	b.awaitChangesUntil(t, created)
+
+	program = current
+	run(t, c.dir, b.command("verify", "prod", "--all")...).want(t, 0)
+	moment := time.Now().UTC().Format(time.RFC3339)
+	t.Log(c.plan(t).want(t, 2).says(t, "risk: safe", "install the maintenance timer").out)
+	c.probed(t)
+	run(t, c.dir, "status", "-f", c.File).want(t, 0)
+
+	c.byHand(t, "delete", "secret", "earlier")
+	b.awaitChangesUntil(t, time.Now())
+	run(t, c.dir, b.command("restore", "prod", "--at", moment, "--yes", "-f", c.File)...).want(t, 0)
+	c.byHand(t, "get", "secret", "earlier")
+	c.replacesPods(t, "cp1")
+	c.nothingToDo(t)
 }

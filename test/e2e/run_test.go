@@ -142,6 +142,10 @@ func list(chosen schedule.List, record schedule.Record) {
 		if p, ok := record[s.Name]; ok {
 			last = fmt.Sprintf("passed %s at %s on %s in %d s", p.Date.Format(time.DateOnly), p.Commit, p.Kubernetes, p.Seconds)
 		}
+		at := slices.IndexFunc(scenarios, func(row scenario) bool { return row.name == s.Name })
+		if why := scenarios[at].needs.impossible(); why != "" {
+			last += "; cannot run here: " + why
+		}
 		fmt.Printf("e2e: %-32s %-9s %5.0f s  %s\n", s.Name, s.Tier, s.Budget.Seconds(), last)
 	}
 }

@@ -104,6 +104,7 @@ var scenarios = []scenario{
 
 	// The kubeadm flavour.
 	{"kubeadm-expired", inRelease, 40, hosts(1, 0).kubeadm(), nil, testExpiredFlavour, keyMaterial},
+	{"adopt-plan-page", inRelease, 60, kubeadmAdopted, nil, testPlanPage, area{"internal/cli/htmlreport/"}},
 	{"doctor", inRelease, 260, hosts(1, 1), nil, testDoctor, diagnosis},
 	{"doctor-leads", inRelease, 660, adoptedKubeadm, nil, testDoctorLeads, diagnosis},
 	{"own-containerd", inRelease, 50, hosts(1, 1).kubeadm(), nil, testOwnRuntime, nil},
@@ -252,6 +253,7 @@ var scenarios = []scenario{
 	{"adopt-new-endpoint", inRelease, 120, hosts(1, 1), nil, testAdoptNewEndpoint, adoption},
 	{"units-shared-port", inRelease, 300, hosts(4, 2), nil, testConvertUnitsSharedPort, handWritten},
 	{"vm-cloud", inRelease, 1330, hosts(1, 1, "--vm", "1", "--cloud"), nil, testCloud, nil},
+	{"vm-image", inRelease, 900, nil, nil, testOwnCloudImage, labs},
 	{"vm-selinux", inRelease, 900, hosts(1, 1, "--vm", "1", "--selinux"), nil, testSELinux, hostChecks},
 	{"cni-credentials", inRelease, 200, hosts(1, 0), nil, testPluginCredentials, cniPlugins},
 	{"cni-plugin", inRelease, 80, hosts(1, 0), nil, testNetworkPlugin, cniPlugins},
@@ -261,6 +263,8 @@ var scenarios = []scenario{
 	{"first-release", inRelease, 360, hosts(3, 1).on(upgradeTo), nil, testUpgradeOfQuorate, nil},
 	{"second-release", inRelease, 180, hosts(3, 1), nil, testSecondRelease, nil},
 	{"third-release", inRelease, 180, hosts(1, 0), nil, testThirdRelease, backups},
+	{"fourth-release", inRelease, 420, byKubeadm, nil, testFourthRelease, backups},
+	{"release-adopt", inRelease, 900, kubeadmMade, nil, testAdoptWithDeb, packaging},
 	{"arm64", inRelease, 900, hosts(2, 1, "--etcd", "1").isolated("arm64"), nil, testARM, artifacts},
 
 	// Before a release: other combinations of flavour, load balancer, network and version.
@@ -299,10 +303,11 @@ var scenarios = []scenario{
 	{"vm-roll", inRelease, 1600, hosts(1, 0, "--vm", "1", "--packages", "grub-pc-bin"), nil, testRollMachine, recipes},
 	{"vm-adopt-life", inRelease, 2000, hosts(1, 0, "--vm", "1").on(upgradeFrom), nil, testAdoptedMachineLife, adoption},
 	{"laptop", inRelease, 2100, behindBastion, nil, testLaptop, sshClient},
-	{"install", inRelease, 600, nil, nil, testInstallFromSource, area{"Makefile", "hack/install.sh", "internal/artifact/own.go"}},
+	{"install", inRelease, 800, kubeadmMade, nil, testInstallFromSource, area{"Makefile", "hack/install.sh", "internal/artifact/own.go"}},
 	{"vm-adopt", inRelease, 900, hosts(1, 1, "--vm", vmsThatFit), nil, testMachinesAdopted, adoption},
 	{"vm-demo", inRelease, 1600, hosts(1, 0, "--vm", "1", "--packages", demoPackages), nil, testDemoInMachine, demo},
 	{"vm-acceptance", inRelease, 1800, hosts(3, 0, "--vm", "1").on(upgradeTo).needing(kvm("acceptance")), nil, testAcceptanceMachine, accepting},
+	{"vm-image-acceptance", inRelease, 1800, fromGivenImage, nil, testAcceptanceImage, accepting},
 	{"acceptance", inRelease, 540, hosts(3, 0).on(upgradeTo), nil, testAcceptance, accepting},
 	{"acceptance-adopt", inRelease, 900, hosts(3, 1).on(upgradeFrom), nil, testAcceptanceAdopted, accepting},
 	{"nginx-inspect", inRelease, 90, nginxTwoWorkers, nil, testInspect, nil},

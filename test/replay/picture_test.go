@@ -1,7 +1,6 @@
 package replay
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -13,6 +12,5 @@ import (
 func TestPlanPage(t *testing.T) {
 	page, err := htmlreport.Plan(replay(t, "healthy", "  components: {etcd: {extraArgs: {log-level: debug}}}\n").plan)
 	testenv.Check(t, err)
-	testenv.WriteFile(t, filepath.Join(t.ArtifactDir(), "plan.html"), string(page), 0o644)
 	expect(t, "outages", strings.Count(string(page), ">outage<"), "6")
 }
