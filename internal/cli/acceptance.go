@@ -51,7 +51,7 @@ here. Exit codes: 0 passed, 1 failed, 3 refused.`,
 	}
 	f := cmd.Flags()
 	f.StringVarP(&a.file, "file", "f", "", "a cluster file with the hosts, instead of addresses")
-	f.BoolVar(&a.acceptNew, "accept-new", false, "ask about unknown SSH host keys and record those you accept")
+	f.BoolVar(&a.acceptNew, "accept-new", false, acceptNewUsage)
 	f.StringVar(&a.from, "from", "", "the Kubernetes version to create (default: the newest known patch of the previous minor version)")
 	f.StringVar(&a.to, "to", release.Default, "the Kubernetes version to upgrade to; with a file, its version is used")
 	f.BoolVar(&a.adopt, "adopt", false, "adopt and destroy an existing cluster; you must confirm by typing, even with --yes")

@@ -65,7 +65,7 @@ changed through the file.`,
 	f.StringVar(&a.caKey, "ca-key", "", "the file on this machine that holds the CA key, if no host has it")
 	f.StringVar(&a.report, "report", "", "also write the report to this file")
 	sshFlags(f, &a.ssh)
-	f.BoolVar(&a.acceptNew, "accept-new", false, "ask about unknown SSH host keys and record those you accept")
+	f.BoolVar(&a.acceptNew, "accept-new", false, acceptNewUsage)
 	f.BoolVar(&a.verbose, "verbose", false, "print the full report of a kubeadm cluster instead of its summary")
 	a.form = textForm
 	f.VarP(formOrFile{&a.form, &a.file}, "output", "o", "text | json (includes the file) | the file to write, such as cluster.yaml")

@@ -192,6 +192,18 @@ func TestSSHAndS3FlagsAreGrouped(t *testing.T) {
 	}
 }
 
+func TestAcceptHostKeysIsAnAlias(t *testing.T) {
+	for _, name := range []string{"adopt", "acceptance", "apply", "etcd restore"} {
+		cmd, _, err := Command().Find(strings.Fields(name))
+		if err == nil {
+			err = cmd.ParseFlags([]string{"--accept-host-keys"})
+		}
+		if err != nil || !cmd.Flags().Changed("accept-new") {
+			t.Errorf("%s --accept-host-keys does not set --accept-new: %v", name, err)
+		}
+	}
+}
+
 func TestEveryOverrideIsInTheManual(t *testing.T) {
 	_, table, _ := strings.Cut(string(testenv.ReadFile(t, "../../docs/commands.md")), "\n## Overrides\n")
 	override := regexp.MustCompile(`^(accept|ignore|force|skip|allow)-`)

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/ops/apply"
@@ -148,7 +149,17 @@ If something is down or lost, run: quorate help recovery`,
 	section(root, "Destroy", resetCommand())
 	root.AddCommand(schemaCommand(), versionCommand(), recoveryTopic())
 	tellYes(group(root, labCommands()...))
+	root.SetGlobalNormalizationFunc(resolveAlias)
 	return root
+}
+
+const acceptNewUsage = "(alias: --accept-host-keys) ask about unknown SSH host keys and record those you accept"
+
+func resolveAlias(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	if name == "accept-host-keys" {
+		return "accept-new"
+	}
+	return pflag.NormalizedName(name)
 }
 
 // tellYes extends the help for --accept-new with the effect of --yes, in every command that has both.

@@ -47,7 +47,7 @@ type target struct {
 
 func (t *target) flags(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&t.file, "file", "f", "cluster.yaml", "the cluster file; - is stdin")
-	cmd.Flags().BoolVar(&t.acceptNew, "accept-new", false, "ask about unknown SSH host keys and record those you accept")
+	cmd.Flags().BoolVar(&t.acceptNew, "accept-new", false, acceptNewUsage)
 }
 
 // identifyBy makes the name in --host stand for the cluster. An IP address cannot, because another site may have it too.
