@@ -15,7 +15,7 @@ import (
 var givenImage = os.Getenv("QUORATE_E2E_CLOUD_IMAGE")
 
 var fromGivenImage = hosts(3, 0, "--vm", "3", "--cloud-image", givenImage).on(upgradeTo).
-	needing(requirement{"a file in QUORATE_E2E_CLOUD_IMAGE, which also needs KVM", givenImage, "vm-image"})
+	needing(requirement{"a file in QUORATE_E2E_CLOUD_IMAGE, which also needs KVM", givenImage != "", "vm-image"})
 
 // testAcceptanceImage runs the acceptance test on three virtual machines of another distribution.
 func testAcceptanceImage(t *testing.T, c *cluster) {

@@ -100,7 +100,11 @@ func (f fixture) on(version string) *fixture {
 }
 
 // requirement is something that not every machine has.
-type requirement struct{ what, path, nearest string }
+type requirement struct {
+	what    string
+	present bool
+	nearest string
+}
 
 // needing skips the scenario on a machine that lacks a requirement.
 func (f fixture) needing(r requirement) *fixture {
@@ -109,17 +113,24 @@ func (f fixture) needing(r requirement) *fixture {
 }
 
 // kvm and cgroupV1 take the name of the nearest scenario that runs without them.
-func kvm(nearest string) requirement { return requirement{"KVM", "/dev/kvm", nearest} }
+// Some virtual machines have /dev/kvm without the processor's support, and cannot run an ordinary guest with it.
+func kvm(nearest string) requirement {
+	accelerated := exists("/sys/module/kvm_intel") || exists("/sys/module/kvm_amd")
+	return requirement{"KVM", accelerated && exists("/dev/kvm"), nearest}
+}
+
 func cgroupV1(nearest string) requirement {
-	return requirement{"cgroup v1", "/sys/fs/cgroup/memory", nearest}
+	return requirement{"cgroup v1", exists("/sys/fs/cgroup/memory"), nearest}
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // impossible returns the reason why this machine cannot provide the fixture, or "".
 func (f *fixture) impossible() string {
-	if f == nil || f.machine == nil {
-		return ""
-	}
-	if _, err := os.Stat(f.machine.path); err == nil {
+	if f == nil || f.machine == nil || f.machine.present {
 		return ""
 	}
 	return fmt.Sprintf("this machine lacks %s; the nearest scenario that does without it is %s", f.machine.what, f.machine.nearest)
