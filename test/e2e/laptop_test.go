@@ -15,6 +15,7 @@ import (
 
 	"quorate.dev/quorate/internal/client/s3/s3test"
 	"quorate.dev/quorate/internal/config/layout"
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/config/spec"
 	"quorate.dev/quorate/internal/lab"
 	"quorate.dev/quorate/internal/util/testenv"
@@ -96,10 +97,20 @@ func (c *cluster) planThree(t *testing.T) {
 	c.joins(t, "cp3", spec.RoleControlPlane)
 }
 
+// planUpgrade edits the file as the tutorial on upgrades does, and returns the version of etcd.
+func (c *cluster) planUpgrade(t *testing.T) (etcd string) {
+	etcd = release.Newest("etcd", "3.6")
+	c.version(t, upgradeTo)
+	c.edit(t, func(f *spec.Cluster) { f.Spec.Artifacts.Versions["etcd"] = etcd })
+	return etcd
+}
+
 // testLaptop follows the three tutorials over a slow link. apply is killed during its uploads, and the link fails for a minute during the
 // upgrade.
 func testLaptop(t *testing.T, c *cluster) {
 	fetchVersion(t, upgradeTo)
+	c.planUpgrade(t)
+	inFolder(t, c.dir, program, "artifacts", "build", "-f", c.File) // the operator starts with a copy of the store, and a new file
 	l := c.openLaptop(t)
 
 	t.Log("high availability")
@@ -129,7 +140,7 @@ func testLaptop(t *testing.T, c *cluster) {
 	})
 	l.types(t, "apply").want(t, 0).neverFailed(t)
 	l.types(t, "etcd snapshot save --to before-upgrade.db --with-keys").want(t, 0)
-	c.version(t, upgradeTo)
+	etcd := c.planUpgrade(t)
 	dropped := c.dropLinkDuringUpgrade(t, l.link)
 	r := l.types(t, "apply --probe")
 	select {
@@ -139,6 +150,9 @@ func testLaptop(t *testing.T, c *cluster) {
 	}
 	r.want(t, 0).says(t, "the connection is back")
 	c.runsVersion(t, "cp1", upgradeTo)
+	for _, h := range c.controlPlanes() {
+		c.on(t, h, `/proc/$(pidof etcd)/exe --version | grep -F "$1"`, etcd)
+	}
 	l.types(t, "status").want(t, 0)
 	l.types(t, "plan").want(t, 0).says(t, "nothing to do")
 
