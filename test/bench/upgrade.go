@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"os"
 	"time"
 
 	"quorate.dev/quorate/internal/config/spec"
@@ -13,7 +14,7 @@ import (
 const older, nextMinor, nextPatch = "v1.33.4", "v1.34.0", "v1.34.3"
 
 // upgrade upgrades three control plane nodes and two workers to the next minor version: with the steps in kubeadm's documentation,
-// and with quorate in both flavours, followed by a patch upgrade.
+// and with quorate, both on a cluster like the script's and in both flavours. quorate then also upgrades to a later patch.
 func upgrade(ctx context.Context, b *bench) error {
 	return b.repeat("upgrade", func() error {
 		var script time.Duration
@@ -25,8 +26,8 @@ func upgrade(ctx context.Context, b *bench) error {
 			return err
 		}
 		b.add("upgrade 3+2 by a minor: the script of kubeadm's documented steps", "s", 0, script.Seconds())
-		for _, flavour := range []string{"systemd", spec.FlavourKubeadm} {
-			err = b.onLab(ctx, 3, 2, func(ctx context.Context, l *benchlab.Lab) error { return b.upgradeOnce(ctx, l, flavour, script) })
+		for _, kind := range []string{adopted, "systemd", spec.FlavourKubeadm} {
+			err = b.onLab(ctx, 3, 2, func(ctx context.Context, l *benchlab.Lab) error { return b.upgradeOnce(ctx, l, kind, script) })
 			if err != nil {
 				break
 			}
@@ -35,18 +36,56 @@ func upgrade(ctx context.Context, b *bench) error {
 	})
 }
 
-func (b *bench) upgradeOnce(ctx context.Context, l *benchlab.Lab, flavour string, script time.Duration) error {
-	if err := cmp.Or(l.Set("flavour", flavour), l.Set("version", older)); err != nil {
+// adopted stands in for a flavour in the names of rows.
+const adopted = "adopted"
+
+// setUpOlder leaves a cluster of the older version that matches its cluster file.
+func setUpOlder(ctx context.Context, l *benchlab.Lab, kind string) (err error) {
+	if kind == adopted {
+		err = adoptFromScript(ctx, l)
+	} else {
+		err = cmp.Or(l.Set("flavour", kind), l.Set("version", older))
+	}
+	if err != nil {
 		return err
 	}
-	if _, err := l.Apply(ctx); err != nil {
+
+	_, err = l.Apply(ctx)
+	return err
+}
+
+// adoptFromScript adopts the script's cluster, and adds quorate-lb to its file, because its endpoint is a single node.
+func adoptFromScript(ctx context.Context, l *benchlab.Lab) error {
+	if _, err := createByScript(ctx, l); err != nil {
+		return err
+	}
+	r, err := benchlab.Run(ctx, nil, l.Binary, "adopt", "--host", "root@"+l.Address("cp1"), "--ssh-key", l.KeyFile,
+		"--ssh-known-hosts", l.Known)
+	if err != nil {
+		return err
+	}
+
+	file, _, err := spec.Parse(l.File, []byte(r.Out))
+	if err != nil {
+		return err
+	}
+	file.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.BuiltinBalancer}
+	text, err := spec.Marshal(file)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(l.File, text, 0o600)
+}
+
+func (b *bench) upgradeOnce(ctx context.Context, l *benchlab.Lab, flavour string, script time.Duration) error {
+	if err := setUpOlder(ctx, l, flavour); err != nil {
 		return err
 	}
 	for _, to := range []struct {
 		what, version string
 		limit         float64
 	}{{"minor", nextMinor, 150}, {"patch", nextPatch, 90}} {
-		if err := l.Set("version", to.version); err != nil {
+		if err := l.Replace(`(\bversion: )v1\.3[\d.]+`, "${1}"+to.version); err != nil {
 			return err
 		}
 		if _, err := l.Quorate(ctx, "artifacts", "build"); err != nil {
@@ -67,9 +106,21 @@ func (b *bench) upgradeOnce(ctx context.Context, l *benchlab.Lab, flavour string
 	return nil
 }
 
+// createByScript creates a cluster of the older version with the steps in kubeadm's documentation.
+func createByScript(ctx context.Context, l *benchlab.Lab) (*script, error) {
+	s, err := newScript(ctx, l, older)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.importImages(ctx); err != nil {
+		return nil, err
+	}
+	return s, s.steps(ctx)
+}
+
 // upgradeByScript excludes the time for installing packages. It imports images on all hosts in parallel, as quorate does.
 func upgradeByScript(ctx context.Context, l *benchlab.Lab) (time.Duration, error) {
-	s, err := newScript(ctx, l, older)
+	s, err := createByScript(ctx, l)
 	then := func(do func(context.Context) error) {
 		if err == nil {
 			err = do(ctx)
@@ -78,8 +129,6 @@ func upgradeByScript(ctx context.Context, l *benchlab.Lab) (time.Duration, error
 	on := func(name, text string) {
 		then(func(ctx context.Context) error { _, err := s.on(ctx, name, text); return err })
 	}
-	then(s.importImages)
-	then(s.steps)
 	then(func(ctx context.Context) error { _, err := s.programs(ctx, nextMinor); return err })
 	if err != nil {
 		return 0, err
