@@ -54,7 +54,7 @@ func setUpOlder(ctx context.Context, l *benchlab.Lab, kind string) (err error) {
 	return err
 }
 
-// adoptFromScript adopts the script's cluster, and adds quorate-lb to its file, because its endpoint is a single node.
+// adoptFromScript adopts the script's cluster, and puts a new endpoint behind quorate-lb into its file, because its own is a single node.
 func adoptFromScript(ctx context.Context, l *benchlab.Lab) error {
 	if _, err := createByScript(ctx, l); err != nil {
 		return err
@@ -69,6 +69,8 @@ func adoptFromScript(ctx context.Context, l *benchlab.Lab) error {
 	if err != nil {
 		return err
 	}
+	file.Spec.FormerEndpoints = []string{file.Spec.ControlPlaneEndpoint}
+	file.Spec.ControlPlaneEndpoint = "lb.bench.lab:8443"
 	file.Spec.LoadBalancer = spec.LoadBalancer{Kind: spec.BuiltinBalancer}
 	text, err := spec.Marshal(file)
 	if err != nil {
