@@ -5,7 +5,7 @@ prefix=$1 ldflags=$2
 case $prefix in \~/*) prefix=$HOME/${prefix#??} ;; esac # not every shell expands it in PREFIX=~/x
 
 if ! command -v go >/dev/null; then
-	echo "Go is not installed; next: install Go 1.26 or newer" >&2
+	echo "Go is not installed; next: install Go 1.27 or newer" >&2
 	exit 1
 fi
 if ! mkdir -p "$prefix/bin" "$prefix/lib/quorate" || [ ! -w "$prefix/bin" ] || [ ! -w "$prefix/lib/quorate" ]; then

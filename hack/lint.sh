@@ -2,7 +2,7 @@
 # Static checks of all sources, whatever their build tags.
 # GOVULNDB names another vulnerability database for govulncheck; GOVULNDB=off skips that check.
 set -euo pipefail
-golangci_version=2.12.2
+golangci_version=2.16.0
 # Code up to this commit is held only to go vet, unused, and staticcheck without its style checks.
 linted_since=73c32895
 misspell=github.com/golangci/misspell/cmd/misspell@v0.8.0

@@ -10,12 +10,12 @@ die() { echo "setup: $*" >&2; exit 1; }
 
 if [ "${1:-}" != prebuilt ]; then
 	if ! command -v go >/dev/null; then
-		die "Go was not found on the PATH or in /usr/local/go/bin; next: install Go 1.26 or newer from https://go.dev/dl/"
+		die "Go was not found on the PATH or in /usr/local/go/bin; next: install Go 1.27 or newer from https://go.dev/dl/"
 	fi
 	version=$(go env GOVERSION)
 	case $version in
-	go1.2[6-9]* | go1.[3-9][0-9]* | devel*) ;;
-	*) die "this is $version, and quorate needs go1.26 or newer; next: https://go.dev/dl/" ;;
+	go1.2[7-9]* | go1.[3-9][0-9]* | devel*) ;;
+	*) die "this is $version, and quorate needs go1.27 or newer; next: https://go.dev/dl/" ;;
 	esac
 fi
 

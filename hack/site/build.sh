@@ -2,7 +2,7 @@
 # Builds the documentation site in bin/site. With SERVE=1, it then serves the site on loopback.
 set -euo pipefail
 
-command -v npm >/dev/null || { echo "site: npm was not found; next: install Node.js 18 or newer (Debian: apt install npm)" >&2; exit 1; }
+command -v npm >/dev/null || { echo "site: npm was not found; next: install Node.js 26 or newer from https://nodejs.org" >&2; exit 1; }
 
 rm -rf .site/src
 mkdir -p .site/src/.vitepress/theme

@@ -53,7 +53,7 @@ func (e NoSourceError) Error() string {
   the store: copy it from a machine that has it, or run there, with the same cluster file: quorate artifacts build
   a bundle: put it at %s (create it with quorate artifacts bundle on a machine that has the artifacts)
   the upstream downloads: they did not respond within %s (%v); set HTTPS_PROXY, or mirrors in artifacts.baseURLs
-  Go modules: install Go 1.26 or newer from https://go.dev/dl; set GOPROXY to use another proxy`, e.Missing, e.Bundle, reachTime, e.Why)
+  Go modules: install Go 1.27 or newer from https://go.dev/dl; set GOPROXY to use another proxy`, e.Missing, e.Bundle, reachTime, e.Why)
 }
 
 // Fetch returns the named binaries.

@@ -23,7 +23,7 @@ type golang struct {
 }
 
 // errNoGo is the error for a missing Go toolchain.
-var errNoGo = errors.New("no Go toolchain on PATH; install Go 1.26 or newer from https://go.dev/dl, or set artifacts.source: upstream")
+var errNoGo = errors.New("no Go toolchain on PATH; install Go 1.27 or newer from https://go.dev/dl, or set artifacts.source: upstream")
 
 // newerGo returns advice to append to err if the toolchain is too old for a module, or "".
 func newerGo(err error) string {

@@ -37,7 +37,9 @@ func testOwnCloudImage(t *testing.T, _ *cluster) {
 	machine.configure(t)
 	c := newCluster(t, "image", 1, 0, "--vm", "1", "--cloud-image", image)
 	c.on(t, "cp1", `set -ex; cloud-init status --wait; [ "$(hostname)" = cp1 ]; [ "$(df --output=size -BG / | tr -dc 0-9)" -ge 19 ]`)
-	testenv.Contains(t, file(t, c.File), "ssh: {user: lab}")
+	if user := c.load(t).Spec.Hosts[0].SSH.User; user != "lab" {
+		t.Errorf("the cluster file logs in as %q, want the user that cloud-init created", user)
+	}
 
 	c.converge(t)
 	c.reboot(t, "cp1")

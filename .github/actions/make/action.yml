@@ -8,7 +8,7 @@ runs:
   using: composite
   steps:
     - uses: actions/setup-go@v6
-      with: {go-version: 1.26.x, check-latest: true, cache: false}
+      with: {go-version: 1.27.x, check-latest: true, cache: false}
     - uses: mamba-org/setup-micromamba@v2
       with: {init-shell: none, micromamba-binary-path: "${{ runner.temp }}/bin/micromamba"}
     # Labs need the disk space of these toolchains, and Docker's policy drops their bridged traffic.

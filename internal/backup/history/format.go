@@ -13,6 +13,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // A segment is one zstd frame with a checksum. It holds the magic line, and then records: a kind, a length (uvarint) and data.
@@ -54,7 +55,7 @@ type event struct {
 
 func (e event) decode() (*mvccpb.Event, error) {
 	var ev mvccpb.Event
-	if err := ev.Unmarshal(e.data); err != nil {
+	if err := proto.Unmarshal(e.data, &ev); err != nil {
 		return nil, err
 	}
 	if ev.Kv == nil {
@@ -103,7 +104,7 @@ func (e *encoder) revision(number int64, earliest, latest time.Time) {
 }
 
 func (e *encoder) event(ev *mvccpb.Event, ttl int64) {
-	data, err := ev.Marshal()
+	data, err := proto.Marshal(ev)
 	e.err = cmp.Or(e.err, err)
 	e.record(eventRecord, binary.AppendVarint(nil, ttl), data)
 }

@@ -11,6 +11,7 @@ import (
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 
 	"quorate.dev/quorate/internal/client/etcd"
 )
@@ -107,7 +108,7 @@ func (o *output) putKey(kv *mvccpb.KeyValue) error {
 	if o.sub++; kv.ModRevision != o.revision {
 		o.revision, o.sub = kv.ModRevision, 0
 	}
-	value, err := kv.Marshal()
+	value, err := proto.Marshal(kv)
 	if err != nil {
 		return err
 	}
@@ -119,7 +120,7 @@ func (o *output) reach(revision int64) error {
 	if o.revision == revision || revision == 1 {
 		return nil
 	}
-	value, err := (&mvccpb.KeyValue{Key: []byte(timerPrefix + "replay")}).Marshal()
+	value, err := proto.Marshal(&mvccpb.KeyValue{Key: []byte(timerPrefix + "replay")})
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 
 	"quorate.dev/quorate/internal/backup/snapfile"
 	"quorate.dev/quorate/internal/client/etcd"
@@ -46,7 +47,7 @@ func fixture(t *testing.T) (snapshot []byte) {
 		for r := range int64(revision) {
 			kv := mvccpb.KeyValue{Key: fmt.Append(nil, "/k/", r), Value: fmt.Appendf(nil, "%0200x", sha256.Sum256([]byte{byte(r)})),
 				ModRevision: r + 1}
-			testenv.Must(0, keys.Put(etcd.RevisionKey(r+1, 0), testenv.Must(kv.Marshal())))
+			testenv.Must(0, keys.Put(etcd.RevisionKey(r+1, 0), testenv.Must(proto.Marshal(&kv))))
 		}
 		testenv.Must(tx.CreateBucket([]byte("meta")))
 		return nil

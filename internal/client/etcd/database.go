@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // KeyBucket holds every version of every key that was not compacted, by revision.
@@ -113,7 +114,7 @@ func decode(key, value []byte) (kv *mvccpb.KeyValue, deleted bool, err error) {
 		return nil, false, damaged("its database is damaged: %x is not a revision", key[:min(len(key), 2*revisionKeySize)])
 	}
 	kv = new(mvccpb.KeyValue)
-	if kv.Unmarshal(value) != nil || len(value) > 0 && (len(kv.Key) == 0 || !deleted && kv.ModRevision != revisionOf(key)) {
+	if proto.Unmarshal(value, kv) != nil || len(value) > 0 && (len(kv.Key) == 0 || !deleted && kv.ModRevision != revisionOf(key)) {
 		return nil, false, damaged("its database is damaged: the entry for revision %d is invalid", revisionOf(key))
 	}
 	return kv, deleted, nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/util/lists"
@@ -89,7 +90,7 @@ func (s Status) IsCorrupt() bool {
 func (d *Database) HasCorruptAlarm() (found bool, err error) {
 	err = d.Each("alarm", func(key, _ []byte) error {
 		var a etcdserverpb.AlarmMember
-		found = found || a.Unmarshal(key) == nil && a.Alarm == etcdserverpb.AlarmType_CORRUPT
+		found = found || proto.Unmarshal(key, &a) == nil && a.Alarm == etcdserverpb.AlarmType_CORRUPT
 		return nil
 	})
 	return found, err

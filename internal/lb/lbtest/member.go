@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // Member responds like an etcd member to Maintenance.Status over HTTP/2. Without a Status, it returns a gRPC error.
@@ -30,7 +31,7 @@ func (m *Member) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Grpc-Message", "etcdserver: server stopped")
 		return
 	}
-	text, _ := s.Marshal()
+	text, _ := proto.Marshal(s)
 	frame := binary.BigEndian.AppendUint32([]byte{0}, uint32(len(text)))
 	_, _ = w.Write(append(frame, text...))
 	w.Header().Set("Grpc-Status", "0")

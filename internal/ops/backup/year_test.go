@@ -15,6 +15,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 
 	"quorate.dev/quorate/internal/backup/archive"
 	"quorate.dev/quorate/internal/backup/archive/archivetest"
@@ -103,7 +104,7 @@ func snapshots(b *testing.B) func(revision int64) []byte {
 		db := testenv.Must(bbolt.Open(file, 0o600, nil))
 		testenv.Check(b, db.Update(func(tx *bbolt.Tx) error {
 			at := binary.BigEndian.AppendUint64(append(binary.BigEndian.AppendUint64(nil, uint64(revision)), '_'), 0)
-			return tx.Bucket([]byte("key")).Put(at, testenv.Must(created(revision).Marshal()))
+			return tx.Bucket([]byte("key")).Put(at, testenv.Must(proto.Marshal(created(revision))))
 		}), db.Close())
 		data := testenv.ReadFile(b, file)
 		sum := sha256.Sum256(data)
@@ -124,7 +125,7 @@ func (y *year) segment(i int) []byte {
 	event := mvccpb.Event{Kv: created(revision)}
 	record('s', before(i))
 	record('r', binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(nil, revision), at), at))
-	record('e', append(binary.AppendVarint(nil, 0), testenv.Must(event.Marshal())...))
+	record('e', append(binary.AppendVarint(nil, 0), testenv.Must(proto.Marshal(&event))...))
 	record('z', before(i+1))
 	return out
 }

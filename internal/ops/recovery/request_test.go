@@ -12,6 +12,7 @@ import (
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 
 	"quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/client/etcd"
@@ -112,7 +113,7 @@ func TestCorruptAlarmIsNoticedBeforeARecovery(t *testing.T) {
 	db := testenv.Must(bbolt.Open(file, 0o600, nil))
 	alarm := etcdserverpb.AlarmMember{MemberID: 2, Alarm: etcdserverpb.AlarmType_CORRUPT}
 	testenv.Check(t, db.Update(func(tx *bbolt.Tx) error {
-		return testenv.Must(tx.CreateBucket([]byte("alarm"))).Put(testenv.Must(alarm.Marshal()), nil)
+		return testenv.Must(tx.CreateBucket([]byte("alarm"))).Put(testenv.Must(proto.Marshal(&alarm)), nil)
 	}), db.Close())
 	testenv.Contains(t, strings.Join(testenv.Must(readContents(file, s.ob)).warnings(), ""), "CORRUPT")
 }

@@ -13,6 +13,7 @@ import (
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -40,7 +41,7 @@ func stopped(t *testing.T, after func(db string), history ...string) Source {
 				revision = append(revision, 't')
 			}
 			kv := mvccpb.KeyValue{Key: []byte(history[i]), Value: []byte(history[i+1]), ModRevision: int64(i)}
-			testenv.Must(0, keys.Put(revision, testenv.Must(kv.Marshal())))
+			testenv.Must(0, keys.Put(revision, testenv.Must(proto.Marshal(&kv))))
 		}
 		return testenv.Must(tx.CreateBucket([]byte("members"))).Put([]byte("7"),
 			[]byte(`{"id":7,"peerURLs":["https://192.0.2.1:2380"],"name":"cp1"}`))

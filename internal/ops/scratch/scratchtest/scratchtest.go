@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/protobuf/proto"
 
 	"quorate.dev/quorate/internal/artifact"
 	"quorate.dev/quorate/internal/artifact/artifacttest"
@@ -63,7 +64,7 @@ func With(t testing.TB, entries ...[2]string) string {
 	for i, entry := range entries {
 		kv := mvccpb.KeyValue{Key: []byte(entry[0]), Value: []byte(entry[1]), CreateRevision: int64(i + 2), ModRevision: int64(i + 2), Version: 1}
 		testenv.Check(t, db.Update(func(tx *bbolt.Tx) error {
-			return tx.Bucket([]byte(etcd.KeyBucket)).Put(etcd.RevisionKey(kv.ModRevision, 0), testenv.Must(kv.Marshal()))
+			return tx.Bucket([]byte(etcd.KeyBucket)).Put(etcd.RevisionKey(kv.ModRevision, 0), testenv.Must(proto.Marshal(&kv)))
 		}))
 	}
 	testenv.Check(t, db.Close())
