@@ -1,3 +1,6 @@
+// Health checks shake hands often, so they offer X25519 first. Go would start with P-384, which takes far longer on both sides.
+//go:debug tlsdemote256ecc=0
+
 // Command quorate-lb is a TCP load balancer for Kubernetes API servers and etcd. docs/quorate-lb.md describes its
 // configuration and signals.
 //
