@@ -78,7 +78,7 @@ func (k *hostKeys) algorithms(addr string) ([]string, error) {
 		return nil, err
 	}
 	all := ssh.SupportedAlgorithms().HostKeys
-	certified := lists.Where(all, func(a string) bool { return strings.Contains(a, "-cert-v01@") })
+	certified := lists.Where(all, func(a string) bool { return strings.Contains(a, "-cert") })
 	var algos []string
 	signed := false
 	keys := db.HostKeys(addr)
@@ -106,6 +106,10 @@ func (k *hostKeys) algorithms(addr string) ([]string, error) {
 
 // check is the ssh.HostKeyCallback.
 func (k *hostKeys) check(addr string, remote net.Addr, key ssh.PublicKey) error {
+	if cert, ok := key.(*ssh.Certificate); ok && len(cert.ValidPrincipals) == 0 {
+		key = cert.Key // a certificate that names no host vouches for none, so its key must be known like any other
+	}
+
 	err := k.lookup(addr, remote, key)
 	var bad *knownhosts.KeyError
 	if !errors.As(err, &bad) || len(bad.Want) > 0 {

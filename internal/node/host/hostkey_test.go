@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -130,6 +131,27 @@ func TestHostCertificate(t *testing.T) {
 
 	s.write(t, "known_hosts", "")
 	c.Confirm = func(string, string) (bool, error) { return true, nil }
+	mustConnect(t, c)
+}
+
+func TestHostCertificateWithoutPrincipals(t *testing.T) {
+	dir := t.TempDir()
+	authority, key := ecdsaKey(t, dir+"/ca"), ecdsaKey(t, dir+"/ec")
+	testenv.WriteFile(t, dir+"/ec.pub", ssh.MarshalAuthorizedKey(key), 0o600)
+	if out, err := exec.Command("ssh-keygen", "-s", dir+"/ca", "-h", "-I", "any", dir+"/ec.pub").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	s := startSSHD(t, "HostKey "+dir+"/ec", "HostCertificate "+dir+"/ec-cert.pub")
+	s.write(t, "known_hosts", "@cert-authority "+knownhosts.Line([]string{knownhosts.Normalize(s.addr())}, authority)+"\n")
+	c := s.config(t)
+
+	_, err := Connect(t.Context(), c)
+	mentions(t, err, ssh.FingerprintSHA256(key), "--accept-new")
+
+	c.Confirm = func(string, string) (bool, error) { return true, nil }
+	mustConnect(t, c)
+
+	c.Confirm = nil
 	mustConnect(t, c)
 }
 
