@@ -36,7 +36,7 @@ var formats = []format{
 	{name: "zstd", offset: 1, magic: "\x2a\x4d\x18", decompress: unzstd}, // pzstd starts with a skippable frame
 	{name: "bzip2", magic: "BZh", decompress: func(r io.Reader) (io.ReadCloser, error) { return io.NopCloser(bzip2.NewReader(r)), nil }},
 	{name: "xz", magic: "\xfd7zXZ\x00", decompress: func(r io.Reader) (io.ReadCloser, error) {
-		out, err := xz.NewReader(r)
+		out, err := xz.ReaderConfig{DictCap: 1536 << 20}.NewReader(r) // the largest dictionary that xz can use
 		return io.NopCloser(out), err
 	}},
 	{name: "lz4", magic: "\x04\x22\x4d\x18", advice: "unpack it with lz4 -d"},

@@ -74,6 +74,7 @@ var packings = []struct {
 	{"zstd", "zstd <s.db >x", "zstd", false},
 	{"bzip2", "bzip2 <s.db >x", "bzip2", false},
 	{"xz", "xz <s.db >x", "xz", false},
+	{"xz", "xz --lzma2=preset=0,dict=192MiB <s.db >x", "xz", false},
 	{"zip", "zip -q - s.db etcd/member/wal/0.wal | cat >x", "zip", false},
 	{"tar", "tar cf x etcd/member/wal s.db", "tar", false},
 	{"tar", "tar czf x s.db", "gzip, tar", false},
