@@ -84,6 +84,7 @@ func flagRows(flags *pflag.FlagSet) (rows string) {
 		var one pflag.FlagSet
 		one.AddFlag(f)
 		if name, usage, shown := strings.Cut(strings.TrimSpace(one.FlagUsages()), "  "); shown {
+			name = strings.TrimSuffix(name, "[=true|false]")
 			rows += fmt.Sprintf("| `%s` | %s |\n", name, literal(strings.Join(strings.Fields(usage), " ")))
 		}
 	})

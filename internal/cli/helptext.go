@@ -36,9 +36,9 @@ func helpText(cmd *cobra.Command) string {
 
 	if !cmd.IsAdditionalHelpTopicCommand() {
 		for _, title := range []string{generalHeading, sshHeading, s3Heading} {
-			add(title, flagList(cmd.LocalFlags(), title))
+			add(title, flagList(cmd.LocalFlags(), func(f *pflag.Flag) bool { return headingOf(f) == title }))
 		}
-		add("Global flags", cmd.InheritedFlags().FlagUsagesWrapped(helpWidth))
+		add("Global flags", flagList(cmd.InheritedFlags(), func(*pflag.Flag) bool { return true }))
 	}
 	if cmd.HasAvailableSubCommands() {
 		sections = append(sections, fmt.Sprintf("For more about a command, run: %s COMMAND --help", cmd.CommandPath()))
@@ -92,15 +92,23 @@ func headingOf(f *pflag.Flag) string {
 	return generalHeading
 }
 
-func flagList(all *pflag.FlagSet, heading string) string {
+func flagList(all *pflag.FlagSet, belongs func(*pflag.Flag) bool) string {
 	var selected pflag.FlagSet
 	selected.SortFlags = true
 	all.VisitAll(func(f *pflag.Flag) {
-		if headingOf(f) == heading {
-			selected.AddFlag(f)
+		if belongs(f) {
+			selected.AddFlag(withoutBoolValues(*f))
 		}
 	})
 	return selected.FlagUsagesWrapped(helpWidth)
+}
+
+// withoutBoolValues keeps pflag from appending [=true|false] to a switch, which would leave too little room for the descriptions.
+func withoutBoolValues(f pflag.Flag) *pflag.Flag {
+	if f.Value.Type() == "bool" {
+		f.Value = struct{ pflag.Value }{f.Value}
+	}
+	return &f
 }
 
 // reflow joins consecutive lines with the same indentation, and wraps them. Lines that are indented by a tab or four spaces are commands,
