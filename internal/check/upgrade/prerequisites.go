@@ -39,6 +39,7 @@ func (l *checker) prerequisites() {
 func (l *checker) volumes(pods []corev1.Pod) {
 	var names []string
 	for _, p := range pods {
+		//nolint:staticcheck // this check exists because the field is deprecated
 		if p.Status.Phase == corev1.PodRunning && slices.ContainsFunc(p.Spec.Volumes, func(v corev1.Volume) bool { return v.GitRepo != nil }) {
 			names = append(names, p.Namespace+"/"+p.Name)
 		}

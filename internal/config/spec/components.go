@@ -125,7 +125,7 @@ func validateConfiguration(r *report, key string, given map[string]any, into any
 	}
 	v := reflect.ValueOf(into).Elem()
 	d := &decoder{report: r, root: reflect.TypeFor[struct{}]()}
-	d.value(toNode(reflect.ValueOf(readNewer(d, key, given))), v, "spec."+key)
+	d.value(toNode(reflect.ValueOf(given)), v, "spec."+key)
 	for _, must := range [][2]string{{"apiVersion", apiVersion}, {"kind", v.Type().Name()}} {
 		if got, there := given[must[0]]; there && got != must[1] {
 			r.bad("spec."+key+"."+must[0], must[1], "does not match the type of this configuration")

@@ -3,13 +3,9 @@ package spec
 import (
 	"maps"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
-
-	kubelet "k8s.io/kubelet/config/v1beta1"
 
 	"quorate.dev/quorate/internal/config/release"
 )
@@ -105,34 +101,13 @@ func warnTooNew(r *report, key string, given map[string]any) {
 	}
 }
 
-// plainTypes are the types of fields that can be read without Kubernetes' own declarations.
-var plainTypes = []any{"", false, int32(0), int64(0), []string{}, map[string]string{}}
-
-var newerKubeletFields = sync.OnceValue(func() map[string]release.Field {
-	newer := release.Fields("kubelet", release.Default)
-	maps.DeleteFunc(newer, func(name string, _ release.Field) bool { return strings.Contains(name, ".") })
-	for _, f := range fieldsOf(reflect.TypeFor[kubelet.KubeletConfiguration]()) {
-		delete(newer, f.key)
-	}
-	return newer
-})
-
-// IsNewerKubeletField reports whether Kubernetes added a top-level field after the version of the types in this binary.
-func IsNewerKubeletField(name string) bool {
-	_, is := newerKubeletFields()[name]
-	return is
-}
-
-// readNewer checks the types of such fields, if the cluster's version has them, and returns the other fields.
-func readNewer(d *decoder, key string, given map[string]any) map[string]any {
-	others := maps.Clone(given)
-	for _, name := range sorted(given) {
-		kind := strings.TrimPrefix(d.fields[key][name].Type, "*")
-		i := slices.IndexFunc(plainTypes, func(v any) bool { return reflect.TypeOf(v).String() == kind })
-		if i >= 0 && IsNewerKubeletField(name) {
-			d.value(toNode(reflect.ValueOf(given[name])), reflect.New(reflect.TypeOf(plainTypes[i])).Elem(), "spec."+key+"."+name)
-			delete(others, name)
+// withLaterFields adds the top-level fields that T has and no supported version does, because the libraries can be newer than those.
+func withLaterFields[T any](fields map[string]release.Field) map[string]release.Field {
+	for _, f := range fieldsOf(reflect.TypeFor[T]()) {
+		_, isListed := fields[f.key]
+		if fields != nil && !isListed && f.key != "apiVersion" && f.key != "kind" {
+			fields[f.key] = release.Field{}
 		}
 	}
-	return others
+	return fields
 }

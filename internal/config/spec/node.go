@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 
 	"quorate.dev/quorate/internal/config/layout"
 )
@@ -22,7 +22,7 @@ var ownLabels = map[string]string{
 // validateNode checks a host's node settings, including the name, labels and taints that the API server would reject.
 func validateNode(r *report, path string, h Host) {
 	isNode := slices.Contains(h.Roles, RoleControlPlane) || slices.Contains(h.Roles, RoleWorker)
-	if isNode && len(h.Name) > validation.LabelValueMaxLength && isSubdomain(h.Name) {
+	if isNode && len(h.Name) > content.LabelValueMaxLength && isSubdomain(h.Name) {
 		r.bad(path+".name", "at most 63 characters", "a node with a name of %d characters cannot register: the name is also the value of the "+
 			"label kubernetes.io/hostname", len(h.Name))
 	}
@@ -45,8 +45,8 @@ func validateNode(r *report, path string, h Host) {
 			r.note(Issue{Path: at, Problem: "this label is reserved: " + why, Next: "remove it"})
 			continue
 		}
-		valid(at, "a label key, such as example.com/rack", key, validation.IsQualifiedName)
-		valid(at, "a label value, such as r12", h.Labels[key], validation.IsValidLabelValue)
+		valid(at, "a label key, such as example.com/rack", key, content.IsLabelKey)
+		valid(at, "a label value, such as r12", h.Labels[key], content.IsLabelValue)
 	}
 	if k := h.Kubelet; k != nil {
 		validateArgs(r, path+".kubelet.extraArgs", "kubelet", k.ExtraArgs)
@@ -62,8 +62,8 @@ func validateNode(r *report, path string, h Host) {
 	seen := map[string]bool{}
 	for i, t := range h.Taints {
 		at := item(path+".taints", i)
-		valid(at+".key", "a taint key, such as example.com/gpu", t.Key, validation.IsQualifiedName)
-		valid(at+".value", "a taint value, such as yes", t.Value, validation.IsValidLabelValue)
+		valid(at+".key", "a taint key, such as example.com/gpu", t.Key, content.IsLabelKey)
+		valid(at+".value", "a taint value, such as yes", t.Value, content.IsLabelValue)
 		if t.Key == controlPlaneKey {
 			r.note(Issue{Path: at + ".key", Problem: "this taint is reserved: it is set on control plane nodes without the role worker",
 				Next: "remove it"})

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/validation"
 	kubeproxy "k8s.io/kube-proxy/config/v1alpha1"
 	kubelet "k8s.io/kubelet/config/v1beta1"
 	kubeletapis "k8s.io/kubelet/pkg/apis"
@@ -239,7 +239,7 @@ func threshold(name, value string) Issue {
 
 // kubeletLabel checks a label that a kubelet sets on its own node.
 func kubeletLabel(key, value string) Issue {
-	if wrong := append(validation.IsQualifiedName(key), validation.IsValidLabelValue(value)...); len(wrong) > 0 {
+	if wrong := append(content.IsLabelKey(key), content.IsLabelValue(value)...); len(wrong) > 0 {
 		return mistake(key+"="+value, "is not a valid label: "+wrong[0], "", "")
 	}
 	if reservedLabel.MatchString(key) && !kubeletapis.IsKubeletLabel(key) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 )
 
 // This file checks the taints that a kubelet registers its node with.
@@ -38,9 +38,9 @@ func taintList(list string) Issue {
 
 func taint(key, value, effect string) Issue {
 	var i Issue
-	if len(validation.IsQualifiedName(key)) > 0 {
+	if len(content.IsLabelKey(key)) > 0 {
 		i = mistake(key, "is not a taint key", "", "a key such as example.com/gpu")
-	} else if len(validation.IsValidLabelValue(value)) > 0 {
+	} else if len(content.IsLabelValue(value)) > 0 {
 		i = mistake(value, "is not a taint value", "", "at most 63 letters, digits, dashes, underscores and dots")
 	}
 	return cmp.Or(i, among("taint effect", "NoSchedule", "PreferNoSchedule", "NoExecute")(effect))

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	kubelet "k8s.io/kubelet/config/v1beta1"
+
 	"quorate.dev/quorate/internal/config/release"
 )
 
@@ -25,8 +27,10 @@ func validate(r *report, c *Cluster) {
 	for _, name := range ComponentNames() {
 		r.flagTypes[name] = release.FlagTypes(name, c.versionOf(name))
 	}
-	r.fields = map[string]map[string]release.Field{"kubeletConfiguration": release.Fields("kubelet", c.versionOf("kubelet")),
-		"kubeProxyConfiguration": release.Fields("kube-proxy", c.versionOf("kube-proxy"))}
+	r.fields = map[string]map[string]release.Field{
+		"kubeletConfiguration":   withLaterFields[kubelet.KubeletConfiguration](release.Fields("kubelet", c.versionOf("kubelet"))),
+		"kubeProxyConfiguration": release.Fields("kube-proxy", c.versionOf("kube-proxy")),
+	}
 	closedSets(r, reflect.ValueOf(*c), "")
 	switch name := c.Metadata.Name; {
 	case name == "":

@@ -2,9 +2,14 @@ package spec
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
+
+	kubelet "k8s.io/kubelet/config/v1beta1"
+
+	"quorate.dev/quorate/internal/config/release"
 )
 
 // expectError fails the test unless the error for an input contains want. If want is empty, there must be none.
@@ -221,10 +226,11 @@ func TestFieldsFollowTheVersion(t *testing.T) {
 	expectOutcomes(t, "v1.36.3", "kubeletConfiguration: {%s}", `
 		imageMinimumGCAge: -1s => at least 0s
 		memoryReservationPolicy: None
-		defaultPodSysctls: {net.core.somaxconn: "1024"} => unknown key`)
+		defaultPodSysctls: {net.core.somaxconn: "1024"} => warning only later versions`)
 	expectOutcomes(t, "v1.37.3", "kubeletConfiguration: {%s}", `
 		defaultPodSysctls: {net.core.somaxconn: "1024"}, featureGates: {DefaultPodSysctls: true}
 		defaultPodSysctls: null
+		clientCertificateKeyAlgorithm: ECDSA-P256 => warning only later versions
 		defaultPodSysctls: {net.core.somaxconn: 1024} => write "1024"`)
 }
 
@@ -275,6 +281,19 @@ func TestReplacedValuesStillLoad(t *testing.T) {
 		}
 		if _, _, err := CheckStrictly("cluster.yaml", text); err == nil {
 			t.Errorf("%s is valid", line)
+		}
+	}
+}
+
+// A field that the library lacks would be refused as an unknown key.
+func TestLibraryHasEveryKubeletField(t *testing.T) {
+	declared := map[string]bool{}
+	for _, f := range fieldsOf(reflect.TypeFor[kubelet.KubeletConfiguration]()) {
+		declared[f.key] = true
+	}
+	for name := range release.Fields("kubelet", release.Default) {
+		if top, _, _ := strings.Cut(name, "."); !declared[top] {
+			t.Errorf("k8s.io/kubelet lacks the field %s; update the libraries of Kubernetes", top)
 		}
 	}
 }

@@ -1,16 +1,12 @@
 package component
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 
 	"sigs.k8s.io/yaml"
-
-	"quorate.dev/quorate/internal/config/spec"
 )
 
 // Render marshals a typed configuration to YAML, omitting unset fields. Many fields of component configurations lack omitempty, and their
@@ -66,7 +62,7 @@ func renderWith[T any](typed T, where string, user map[string]any) ([]byte, erro
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w; check its values", where, err)
 		}
-		if err := fits[T](text); err != nil {
+		if err := yaml.UnmarshalStrict(text, new(T)); err != nil {
 			return nil, fmt.Errorf("%s does not fit %T: %w; correct the file", where, typed, err)
 		}
 		return text, nil
@@ -127,15 +123,4 @@ func Overlay(dst, src map[string]any) {
 		}
 		dst[k] = v
 	}
-}
-
-// fits checks that a document can be read strictly as a T, apart from the kubelet's fields that are newer than that type.
-func fits[T any](text []byte) error {
-	var m map[string]any
-	if err := yaml.UnmarshalStrict(text, &m); err != nil {
-		return err
-	}
-	maps.DeleteFunc(m, func(key string, _ any) bool { return spec.IsNewerKubeletField(key) })
-	text, err := yaml.Marshal(m)
-	return cmp.Or(err, yaml.UnmarshalStrict(text, new(T)))
 }

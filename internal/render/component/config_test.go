@@ -127,7 +127,7 @@ func TestKubeletReadsOnce(t *testing.T) {
 	}
 }
 
-func TestKubeletFieldNewerThanOurTypes(t *testing.T) {
+func TestOnlyKnownKubeletFieldsAreWritten(t *testing.T) {
 	for field, known := range map[string]bool{"defaultPodSysctls": true, "defaultPodLimits": false} {
 		in := componenttest.Prod("cp1")
 		in.Spec.KubeletConfiguration = map[string]any{field: map[string]any{"net.core.somaxconn": "1024"}}

@@ -34,7 +34,7 @@ func (c Inputs) patchKubelet(config []byte) ([]byte, error) {
 	if config, err = yaml.JSONToYAML(text); err != nil {
 		return nil, err
 	}
-	if err := fits[kubelet.KubeletConfiguration](config); err != nil {
+	if err := yaml.UnmarshalStrict(config, new(kubelet.KubeletConfiguration)); err != nil {
 		return nil, fmt.Errorf("the kubelet configuration cannot be read after applying spec.patchesFolder: %w", err)
 	}
 	return config, nil
