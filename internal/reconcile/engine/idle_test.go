@@ -73,6 +73,7 @@ func TestLeaveIdle(t *testing.T) {
 				got.Err != nil && !strings.Contains(got.Err.Error(), c.says) {
 				t.Errorf("%s: %+v, want %+v %s", what, got, c.want, c.says)
 			}
+			time.Sleep(time.Second) // net/http drains a closed body for a moment before it closes the connection
 		})
 	}
 }
