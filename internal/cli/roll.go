@@ -38,7 +38,7 @@ func rollCommand() *cobra.Command {
 		Example: "  quorate roll --recipe os-updates\n  quorate roll --run ./patch.sh --reboot if-needed\n  quorate roll w1 w2 --reboot always",
 		Long: `Take control plane nodes one at a time, and then workers in batches. The roll stops at the
 first failure, and leaves that node cordoned. Repeat the command to resume, from any machine.
-With --dry-run, it exits with 2 if there is something to do. This command is experimental.`,
+With --dry-run, it exits with 2 if there is something to do. Rehearse on a copy of your cluster first.`,
 		Args: cobra.ArbitraryArgs,
 	}
 	f := cmd.Flags()
