@@ -29,22 +29,27 @@ type conn struct {
 
 // connect dials and logs in with some credentials, through the jump host when there is one.
 func connect(ctx context.Context, c Config, with offer) (*conn, error) {
-	begun, counted := time.Now(), limits.Now()
-	n, err := handshake(ctx, c, with)
-
-	// sshd waits only for its LoginGraceTime, however long a person takes to check a fingerprint.
-	wasPaused := time.Since(begun)-limits.Since(counted) > time.Second
-	if wasPaused && errors.Is(err, ErrUnreachable) && !errors.Is(err, errNoResponse) && ctx.Err() == nil {
-		return handshake(ctx, c, with)
-	}
-	return n, err
-}
-
-func handshake(ctx context.Context, c Config, with offer) (*conn, error) {
 	keys, err := newHostKeys(c)
 	if err != nil {
 		return nil, err
 	}
+
+	begun, counted := time.Now(), limits.Now()
+	n, err := handshake(ctx, c, keys, with)
+	if errors.Is(err, errNoPrincipals) {
+		keys.onlyPlain = true
+		n, err = handshake(ctx, c, keys, with)
+	}
+
+	// sshd waits only for its LoginGraceTime, however long a person takes to check a fingerprint.
+	wasPaused := time.Since(begun)-limits.Since(counted) > time.Second
+	if wasPaused && errors.Is(err, ErrUnreachable) && !errors.Is(err, errNoResponse) && ctx.Err() == nil {
+		return handshake(ctx, c, keys, with)
+	}
+	return n, err
+}
+
+func handshake(ctx context.Context, c Config, keys *hostKeys, with offer) (*conn, error) {
 	algos, err := keys.algorithms(c.shown())
 	if err != nil {
 		return nil, err

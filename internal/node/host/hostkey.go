@@ -24,8 +24,9 @@ var promptMu sync.Mutex
 
 // hostKeys verifies host keys strictly against known_hosts. An unknown key needs confirmation, and a changed key is always rejected.
 type hostKeys struct {
-	cfg  Config
-	file string
+	cfg       Config
+	file      string
+	onlyPlain bool // ask for no certificate
 }
 
 // usualKnown is ssh's default known_hosts file.
@@ -98,7 +99,7 @@ func (k *hostKeys) algorithms(addr string) ([]string, error) {
 	if algos = lists.Set(algos); len(algos) == 0 {
 		algos = lists.Without(all, certified)
 	}
-	if signed {
+	if signed && !k.onlyPlain {
 		algos = append(certified, algos...)
 	}
 	return algos, nil
@@ -107,7 +108,7 @@ func (k *hostKeys) algorithms(addr string) ([]string, error) {
 // check is the ssh.HostKeyCallback.
 func (k *hostKeys) check(addr string, remote net.Addr, key ssh.PublicKey) error {
 	if cert, ok := key.(*ssh.Certificate); ok && len(cert.ValidPrincipals) == 0 {
-		key = cert.Key // a certificate that names no host vouches for none, so its key must be known like any other
+		return errNoPrincipals
 	}
 
 	err := k.lookup(addr, remote, key)
@@ -177,6 +178,9 @@ func (k *hostKeys) previous() string {
 
 // errHostKey marks a rejected host key, which no retry can fix.
 var errHostKey = errors.New("host key not trusted")
+
+// errNoPrincipals rejects a certificate that names no host. The host's plain key may be known all the same.
+var errNoPrincipals = fmt.Errorf("%w: the host's certificate has no principals", errHostKey)
 
 func (k *hostKeys) lookup(addr string, remote net.Addr, key ssh.PublicKey) error {
 	db, err := k.read()

@@ -142,9 +142,14 @@ func TestHostCertificateWithoutPrincipals(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	s := startSSHD(t, "HostKey "+dir+"/ec", "HostCertificate "+dir+"/ec-cert.pub")
-	s.write(t, "known_hosts", "@cert-authority "+knownhosts.Line([]string{knownhosts.Normalize(s.addr())}, authority)+"\n")
+	trust := "@cert-authority " + knownhosts.Line([]string{knownhosts.Normalize(s.addr())}, authority) + "\n"
 	c := s.config(t)
 
+	// The recorded key is not the one in the certificate.
+	s.write(t, "known_hosts", trust+string(testenv.Must(os.ReadFile(c.KnownHostsFile))))
+	mustConnect(t, c)
+
+	s.write(t, "known_hosts", trust)
 	_, err := Connect(t.Context(), c)
 	mentions(t, err, ssh.FingerprintSHA256(key), "--accept-new")
 

@@ -52,7 +52,7 @@ func readKnown(files []string) (known, error) {
 }
 
 // parseKnown parses known_hosts files. Like ssh, it skips unusable lines, such as SSH 1 entries or two entries on one line. The library
-// would reject the whole file.
+// would reject a file that has no other lines.
 func parseKnown(files []string) (known, error) {
 	db, err := lib.NewDB(files...)
 	if err == nil {
