@@ -114,6 +114,7 @@ func validateConfigurations(r *report, c *Cluster) {
 	}
 	validateConfiguration(r, "kubeSchedulerConfiguration", c.Spec.KubeSchedulerConfiguration, &scheduler.KubeSchedulerConfiguration{},
 		scheduler.SchemeGroupVersion.String())
+	refuseLaterSchedulerFields(r, c.Spec.KubeSchedulerConfiguration)
 	var p kubeproxy.KubeProxyConfiguration
 	validateConfiguration(r, "kubeProxyConfiguration", c.Spec.KubeProxyConfiguration, &p, kubeproxy.SchemeGroupVersion.String())
 	validateSyncPeriods(r, string(c.Spec.Network.ProxyMode), &p)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	kubelet "k8s.io/kubelet/config/v1beta1"
+
 	"quorate.dev/quorate/internal/config/release"
 )
 
@@ -101,13 +103,38 @@ func warnTooNew(r *report, key string, given map[string]any) {
 	}
 }
 
-// withLaterFields adds the top-level fields that T has and no supported version does, because the libraries can be newer than those.
-func withLaterFields[T any](fields map[string]release.Field) map[string]release.Field {
-	for _, f := range fieldsOf(reflect.TypeFor[T]()) {
-		_, isListed := fields[f.key]
-		if fields != nil && !isListed && f.key != "apiVersion" && f.key != "kind" {
+// kubeletFields is release.Fields with the top-level fields that only the library has, because it can be newer than every listed version.
+func kubeletFields(version string) map[string]release.Field {
+	fields := release.Fields("kubelet", version)
+	if !release.Listed(version) {
+		return fields
+	}
+
+	for _, f := range fieldsOf(reflect.TypeFor[kubelet.KubeletConfiguration]()) {
+		if _, isListed := fields[f.key]; !isListed && f.key != "apiVersion" && f.key != "kind" {
 			fields[f.key] = release.Field{}
 		}
 	}
 	return fields
+}
+
+// refuseLaterSchedulerFields refuses the fields that the library has and the cluster's scheduler, which reads its file strictly, lacks.
+func refuseLaterSchedulerFields(r *report, given map[string]any) {
+	refuse := func(path string, in any, field string, since release.Since) {
+		object, _ := in.(map[string]any)
+		if _, isSet := at(object, strings.Split(field, ".")); isSet && !since.In(r.kubernetes) {
+			r.note(Issue{Path: path + "." + field, Problem: "kube-scheduler does not start with this field before " + since.String(),
+				Next: "remove it"})
+		}
+	}
+
+	const root = "spec.kubeSchedulerConfiguration"
+	refuse(root, given, "percentageOfPlacementsToScore", release.PlacementSettings)
+	profiles, _ := given["profiles"].([]any)
+	for i, profile := range profiles {
+		path := item(root+".profiles", i)
+		refuse(path, profile, "percentageOfPlacementsToScore", release.PlacementSettings)
+		refuse(path, profile, "plugins.placementFeasible", release.PlacementSettings)
+		refuse(path, profile, "plugins.podGroupPostFilter", release.PodGroupPostFilter)
+	}
 }

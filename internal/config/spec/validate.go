@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	kubelet "k8s.io/kubelet/config/v1beta1"
-
 	"quorate.dev/quorate/internal/config/release"
 )
 
@@ -28,7 +26,7 @@ func validate(r *report, c *Cluster) {
 		r.flagTypes[name] = release.FlagTypes(name, c.versionOf(name))
 	}
 	r.fields = map[string]map[string]release.Field{
-		"kubeletConfiguration":   withLaterFields[kubelet.KubeletConfiguration](release.Fields("kubelet", c.versionOf("kubelet"))),
+		"kubeletConfiguration":   kubeletFields(c.versionOf("kubelet")),
 		"kubeProxyConfiguration": release.Fields("kube-proxy", c.versionOf("kube-proxy")),
 	}
 	closedSets(r, reflect.ValueOf(*c), "")

@@ -234,6 +234,17 @@ func TestFieldsFollowTheVersion(t *testing.T) {
 		defaultPodSysctls: {net.core.somaxconn: 1024} => write "1024"`)
 }
 
+func TestSchedulerFieldsFollowTheVersion(t *testing.T) {
+	expectOutcomes(t, "v1.36.3", "kubeSchedulerConfiguration: {%s}", `
+		percentageOfNodesToScore: 10
+		profiles: [{plugins: {podGroupPostFilter: {}}}] => before 1.37`)
+	expectOutcomes(t, "v1.37.3", "kubeSchedulerConfiguration: {%s}", `
+		profiles: [{plugins: {podGroupPostFilter: {}}}]
+		profiles: [{plugins: {placementFeasible: {}}}] => before 1.38
+		profiles: [{percentageOfPlacementsToScore: 10}] => before 1.38
+		percentageOfPlacementsToScore: 10 => before 1.38`)
+}
+
 func TestNoValueChangesSilently(t *testing.T) {
 	expectOutcomes(t, "v1.36.3", "%s", `
 		keep: {snapshots: {everyHours: 0}} => 0 is not a valid value; choose another, or remove the key to use the default, 6
