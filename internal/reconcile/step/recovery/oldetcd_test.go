@@ -202,7 +202,11 @@ func (o *oldEtcd) surveyFindsV2Keys() {
 			o.t.Errorf("v2 keys were written: %t; the member serves %q, %v", written, data, err)
 		}
 		url := o.at.Etcd.ClientURL(layout.Loopback) + "/v2/keys/coreos.com/network/config?value=x"
-		testenv.Must(client.Do(testenv.Must(http.NewRequest(http.MethodPut, url, nil)))).Body.Close()
+		resp := testenv.Must(client.Do(testenv.Must(http.NewRequest(http.MethodPut, url, nil))))
+		if resp.Body.Close(); resp.StatusCode/100 != 2 {
+			o.t.Fatalf("writing a v2 key returned %s", resp.Status)
+		}
+		o.put("lost") // a single old member acknowledges its last write before it has saved it (etcd#14370)
 	}
 }
 
