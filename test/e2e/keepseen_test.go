@@ -50,8 +50,14 @@ func (c *cluster) sendsSnapshots(t *testing.T) {
 		c.apply(t).want(t, 0)
 		eventually(t, try[1], func() error {
 			c.rounds(t, c.controlPlanes()...)
-			if all := fmt.Sprint(c.kept(t).Keep); strings.Count(all, try[1]) != 2 {
-				return fmt.Errorf("%s", all)
+			all, reporting := c.kept(t).Keep, 0
+			for _, k := range all {
+				if strings.Contains(fmt.Sprint(k), try[1]) {
+					reporting++
+				}
+			}
+			if reporting != 2 {
+				return fmt.Errorf("%d hosts report it, want the 2 with a snapshot: %v", reporting, all)
 			}
 			return nil
 		})
