@@ -69,7 +69,7 @@ func testOldKubeadm(t *testing.T, c *cluster) {
 	c.nothingToDo(t)
 	workload := c.workloadOf(t, "cp1", "w1")
 	c.version(t, "v1.18.8")
-	c.plan(t).want(t, 3).says(t, "old-clusters")
+	c.plan(t).want(t, 3).says(t, "manual-upgrade.md")
 	c.version(t, kubernetes)
 
 	c.prebuiltDNS(t)
