@@ -183,7 +183,7 @@ done | sort -u >>names.txt
 } | awk '{ name = $1 " " $2; last[name] = $3 } !(name in first) { first[name] = $3 }
 END { for (name in first) print name, first[name], last[name] }' | sort >>names.txt
 
-# The fields of the kubelet's and kube-proxy's files. A line is written when a field first appears, and when its type or limits change.
+# The fields of the components' configuration files. A line is written when a field first appears, and when its type or limits change.
 echo '# Written by make versions: a program, a minor, and from then on a field, its type, and the values it refuses (< <= >) or takes (=).' >fields.txt
 for v in $(newest kubernetes v1); do
 	own=$(module "k8s.io/kubernetes@$v")
@@ -195,4 +195,6 @@ for v in $(newest kubernetes v1); do
 		kubelet v1beta1 KubeletConfiguration kubelet ValidateKubeletConfiguration
 		kube-proxy v1alpha1 KubeProxyConfiguration proxy Validate
 	END
+	go run ../../../hack/fields "$(module "k8s.io/kube-scheduler@v0.${minor#1.}.0")/config/v1/types.go" KubeSchedulerConfiguration |
+		sed "s/^/kube-scheduler $minor /"
 done | awk '{ line = $0; $2 = "" } last[$1, $3] != $0 { print line } { last[$1, $3] = $0 }' | sort -s -k 1,1 -k 3,3 >>fields.txt

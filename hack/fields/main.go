@@ -1,7 +1,7 @@
-// Command fields prints the fields of the kubelet's or kube-proxy's configuration file, with their types and the values that
-// the component refuses. It parses Kubernetes' sources without compiling them. hack/versions.sh runs it for each minor version:
+// Command fields prints the fields of a component's configuration file with their types and, given its validation function, the values
+// that it refuses. It parses Kubernetes' sources without compiling them. hack/versions.sh runs it for each minor version:
 //
-//	fields TYPES.go ROOT_TYPE VALIDATION.go FUNCTION
+//	fields TYPES.go ROOT_TYPE [VALIDATION.go FUNCTION]
 package main
 
 import (
@@ -26,34 +26,56 @@ type source struct {
 }
 
 func main() {
-	if len(os.Args) != 5 {
-		log.Fatal("usage: fields TYPES.go ROOT_TYPE VALIDATION.go FUNCTION")
+	var validationFile, function string
+	switch len(os.Args) {
+	case 3:
+	case 5:
+		validationFile = os.Args[3]
+		function = os.Args[4]
+	default:
+		log.Fatal("usage: fields TYPES.go ROOT_TYPE [VALIDATION.go FUNCTION]")
 	}
-	lines, err := describe(os.Args[1], os.Args[2], os.Args[3], os.Args[4])
+
+	lines, err := describe(os.Args[1], os.Args[2], validationFile, function)
 	if err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(strings.Join(lines, "\n"))
 }
 
-// describe returns a line for each field: its path, its type and its limits.
+// describe returns a line for each field: its path, its type and, unless validationFile is "", its limits.
 func describe(typesFile, root, validationFile, function string) ([]string, error) {
 	s := source{map[string]ast.Expr{}, map[string]string{}, map[string]*ast.FuncDecl{}, map[string][]string{}}
-	for _, name := range []string{typesFile, validationFile} {
-		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
-		if err != nil {
-			return nil, err
-		}
-		ast.Inspect(file, s.declare)
+	if err := s.parse(typesFile); err != nil {
+		return nil, err
 	}
-	if s.types[root] == nil || s.functions[function] == nil {
-		return nil, fmt.Errorf("%s or %s is no longer declared in %s and %s", root, function, typesFile, validationFile)
+	if s.types[root] == nil {
+		return nil, fmt.Errorf("%s is no longer declared in %s", root, typesFile)
+	}
+	if validationFile == "" {
+		return s.fields(root, ""), nil
+	}
+
+	if err := s.parse(validationFile); err != nil {
+		return nil, err
+	}
+	if s.functions[function] == nil {
+		return nil, fmt.Errorf("%s is no longer declared in %s", function, validationFile)
 	}
 	s.readLimits(s.functions[function], root)
 	if len(s.refused) == 0 {
 		return nil, fmt.Errorf("%s: found no limits in %s", validationFile, function)
 	}
 	return s.fields(root, ""), nil
+}
+
+func (s source) parse(name string) error {
+	file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
+	if err != nil {
+		return err
+	}
+	ast.Inspect(file, s.declare)
+	return nil
 }
 
 func (s source) declare(n ast.Node) bool {
@@ -71,7 +93,7 @@ func (s source) declare(n ast.Node) bool {
 	return true
 }
 
-// fields describes a struct and the structs in it that the same file declares.
+// fields describes a struct and the structs in it that the same file declares. The fields of a list's elements are under KEY[].
 func (s source) fields(name, prefix string) (lines []string) {
 	for _, f := range s.types[name].(*ast.StructType).Fields.List {
 		if len(f.Names) == 0 || f.Tag == nil {
@@ -88,6 +110,11 @@ func (s source) fields(name, prefix string) (lines []string) {
 			kind = strings.Replace(kind, bare, declared.Name, 1)
 		}
 		lines = append(lines, strings.Join(append([]string{prefix + key, kind}, s.refused[name+"."+f.Names[0].Name]...), " "))
+
+		element, isList := strings.CutPrefix(kind, "[]")
+		if _, isStruct := s.types[element].(*ast.StructType); isList && isStruct {
+			lines = append(lines, s.fields(element, prefix+key+"[].")...)
+		}
 	}
 	return lines
 }

@@ -67,3 +67,25 @@ func TestOnlyUnconditionalChecksBecomeLimits(t *testing.T) {
 		t.Error("a missing validation function went unnoticed")
 	}
 }
+
+func TestListsAreDescribedWithoutAValidationFunction(t *testing.T) {
+	const source = `package sample
+
+type Root struct {
+	Doors []Door   'json:"doors"'
+	Names []string 'json:"names"'
+}
+
+type Door struct {
+	Width int32 'json:"width"'
+}
+`
+	file := filepath.Join(t.TempDir(), "sample.go")
+	testenv.WriteFile(t, file, strings.ReplaceAll(source, "'", "`"), 0o600)
+
+	lines, err := describe(file, "Root", "", "")
+	const want = "doors []Door|doors[].width int32|names []string"
+	if got := strings.Join(lines, "|"); got != want || err != nil {
+		t.Errorf("%v\n got %s\nwant %s", err, got, want)
+	}
+}

@@ -18,7 +18,7 @@ type Field struct {
 	Limits []string
 }
 
-// Fields returns the fields of the kubelet's or kube-proxy's configuration file in a version, by their path; none before OldestListed.
+// Fields returns the fields of a component's configuration file in a version, by their path; none before OldestListed.
 func Fields(program, version string) map[string]Field {
 	if !OldestListed.In(version) {
 		return nil

@@ -11,8 +11,6 @@ const (
 	StrictStaticPods    Since = 34 // they must not refer to API objects
 	NoCgroupV1          Since = 35 // unless the kubelet has failCgroupV1: false
 	IPVSDeprecated      Since = 35
-	PodGroupPostFilter  Since = 37 // in the scheduler's configuration
-	PlacementSettings   Since = 38 // percentageOfPlacementsToScore and placementFeasible, in the scheduler's configuration
 )
 
 // Minimum is the oldest version of another program that goes with Kubernetes from some minor version on.

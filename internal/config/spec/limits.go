@@ -117,24 +117,3 @@ func kubeletFields(version string) map[string]release.Field {
 	}
 	return fields
 }
-
-// refuseLaterSchedulerFields refuses the fields that the library has and the cluster's scheduler, which reads its file strictly, lacks.
-func refuseLaterSchedulerFields(r *report, given map[string]any) {
-	refuse := func(path string, in any, field string, since release.Since) {
-		object, _ := in.(map[string]any)
-		if _, isSet := at(object, strings.Split(field, ".")); isSet && !since.In(r.kubernetes) {
-			r.note(Issue{Path: path + "." + field, Problem: "kube-scheduler does not start with this field before " + since.String(),
-				Next: "remove it"})
-		}
-	}
-
-	const root = "spec.kubeSchedulerConfiguration"
-	refuse(root, given, "percentageOfPlacementsToScore", release.PlacementSettings)
-	profiles, _ := given["profiles"].([]any)
-	for i, profile := range profiles {
-		path := item(root+".profiles", i)
-		refuse(path, profile, "percentageOfPlacementsToScore", release.PlacementSettings)
-		refuse(path, profile, "plugins.placementFeasible", release.PlacementSettings)
-		refuse(path, profile, "plugins.podGroupPostFilter", release.PodGroupPostFilter)
-	}
-}

@@ -235,14 +235,21 @@ func TestFieldsFollowTheVersion(t *testing.T) {
 }
 
 func TestSchedulerFieldsFollowTheVersion(t *testing.T) {
+	expectOutcomes(t, "v1.35.3", "kubeSchedulerConfiguration: {%s}", `
+		kind: KubeSchedulerConfiguration, enableProfiling: false, clientConnection: {qps: 100}
+		profiles: [{plugins: {score: {enabled: [{name: NodeAffinity, weight: 2}]}}}]
+		profiles: [{pluginConfig: [{name: NodeResourcesFit, args: {scoringStrategy: {type: MostAllocated}}}]}]
+		profiles: [{plugins: {placementGenerate: {}}}] => kube-scheduler 1.35 does not start
+		profiles: [{schedulerName: a}, {plugins: {placementScore: {}}}] => profiles[1].plugins.placementScore`)
 	expectOutcomes(t, "v1.36.3", "kubeSchedulerConfiguration: {%s}", `
 		percentageOfNodesToScore: 10
-		profiles: [{plugins: {podGroupPostFilter: {}}}] => before 1.37`)
+		profiles: [{plugins: {placementGenerate: {}, placementScore: {}}}]
+		profiles: [{plugins: {podGroupPostFilter: {}}}] => kube-scheduler 1.36 does not start`)
 	expectOutcomes(t, "v1.37.3", "kubeSchedulerConfiguration: {%s}", `
 		profiles: [{plugins: {podGroupPostFilter: {}}}]
-		profiles: [{plugins: {placementFeasible: {}}}] => before 1.38
-		profiles: [{percentageOfPlacementsToScore: 10}] => before 1.38
-		percentageOfPlacementsToScore: 10 => before 1.38`)
+		profiles: [{plugins: {placementFeasible: {}}}] => kube-scheduler 1.37 does not start
+		profiles: [{percentageOfPlacementsToScore: 10}] => kube-scheduler 1.37 does not start
+		percentageOfPlacementsToScore: 10 => kube-scheduler 1.37 does not start`)
 }
 
 func TestNoValueChangesSilently(t *testing.T) {
@@ -303,7 +310,7 @@ func TestLibraryHasEveryKubeletField(t *testing.T) {
 		declared[f.key] = true
 	}
 	for name := range release.Fields("kubelet", release.Default) {
-		if top, _, _ := strings.Cut(name, "."); !declared[top] {
+		if top, _, _ := strings.Cut(name, "."); !declared[strings.TrimSuffix(top, "[]")] {
 			t.Errorf("k8s.io/kubelet lacks the field %s; update the libraries of Kubernetes", top)
 		}
 	}
