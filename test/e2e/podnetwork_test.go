@@ -88,11 +88,11 @@ var reportedFaults = []struct{ name, host, do, undo string }{
 "clientConfig":{"service":{"namespace":"gone","name":"hook"}},
 "rules":[{"apiGroups":[""],"apiVersions":["v1"],"operations":["CREATE"],"resources":["pods"]}]}]}' | k create -f -`,
 		`k delete validatingwebhookconfiguration gone`},
-	// kubernetes/kubernetes#75788
+	// kubernetes/kubernetes#75788. For its first 30 seconds, an APIService counts as starting.
 	{"aggregated API without pods", "cp1", `echo '{"apiVersion":"apiregistration.k8s.io/v1","kind":"APIService",
 "metadata":{"name":"v1.gone.example.com"},"spec":{"group":"gone.example.com","version":"v1","groupPriorityMinimum":100,
 "versionPriority":100,"insecureSkipTLSVerify":true,"service":{"namespace":"gone","name":"api"}}}' | k create -f -
-k wait apiservice v1.gone.example.com --for=condition=Available=false`, `k delete apiservice v1.gone.example.com`},
+k wait apiservice v1.gone.example.com --for=condition=Available=false; sleep 31`, `k delete apiservice v1.gone.example.com`},
 	// rancher/rancher#27901
 	{"DNS Service recreated", "cp1", `save -n kube-system service kube-dns; sed 's/10.96.0.10/10.96.0.99/' /root/saved | k replace --force -f -
 while timeout 1 bash -c ': </dev/tcp/10.96.0.10/53'; do sleep 0.2; done`, `restore`},
@@ -108,8 +108,11 @@ k create deployment late --image=none; until k get replicasets -l app=late -o na
 		`cp -p /root/cni $cni; k wait node w1 --for=condition=Ready`},
 	// coreos/bugs#1743
 	{"bridge netfilter off", "w1", `sysctl -w net.bridge.bridge-nf-call-iptables=0`, `sysctl -w net.bridge.bridge-nf-call-iptables=1`},
-	{"quota used up", "cp1", `k create quota full --hard=pods=1; k wait quota full --for=jsonpath='{.status.used.pods}'
-k create deployment late --image=none; k wait deployment late --for=condition=ReplicaFailure`, `k delete deployment/late quota/full`},
+	// Outside kube-system, a quota stops only an application, which changes no exit code.
+	{"quota used up", "cp1", `k -n kube-system create quota full --hard=pods=1
+k -n kube-system wait quota full --for=jsonpath='{.status.used.pods}'
+k -n kube-system create deployment late --image=none; k -n kube-system wait deployment late --for=condition=ReplicaFailure`,
+		`k -n kube-system delete deployment/late quota/full`},
 	{"all nodes tainted", "cp1", `k taint nodes --all maintenance=true:NoSchedule; k run late --image=none
 k wait pod late --for=condition=PodScheduled=false`, `k delete pod late --now; k taint nodes --all maintenance-`},
 	// kubernetes/kubernetes#73208. The host's /run is a tmpfs of its own, and is shrunk to what it holds.
