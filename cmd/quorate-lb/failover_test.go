@@ -41,6 +41,7 @@ type serviceNet struct {
 	t                *testing.T
 	service          netip.AddrPort
 	servers          map[int]*lbtest.Server
+	source           net.Addr // of new connections; nil for any
 	log              string
 	balancer, second *exec.Cmd
 }
@@ -146,7 +147,7 @@ func (n *serviceNet) until(what string, f func() bool) {
 const patience = 30 * time.Second
 
 func (n *serviceNet) dial(from int, address string) (c net.Conn, err error) {
-	dialer := net.Dialer{Timeout: patience, KeepAlive: -1} // a keepalive would reveal the failure without any help
+	dialer := net.Dialer{Timeout: patience, LocalAddr: n.source, KeepAlive: -1} // a keepalive would reveal the failure without any help
 	err = n.In(from, func() error { c, err = dialer.Dial("tcp", address); return err })
 	return c, err
 }
@@ -193,6 +194,13 @@ func (n *serviceNet) await(state string) {
 	n.until("the failover is "+state, func() bool { return n.health().Service.State == state })
 }
 
+func (n *serviceNet) awaitReset(c net.Conn) {
+	n.t.Helper()
+	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
+		n.check(fmt.Errorf("the connection from %s was not reset: %w", c.LocalAddr(), err))
+	}
+}
+
 // Connections that send nothing, like a watch, are reset. New ones reach the other server, until the first is back.
 func TestServiceFailover(t *testing.T) {
 	faults := map[string]func(n *serviceNet) (undo func()){
@@ -206,11 +214,8 @@ func TestServiceFailover(t *testing.T) {
 				ofPod, _ := n.connect(pod)
 				ofNode, _ := n.connect(node)
 				undo, begun := fail(n), time.Now()
-				for _, c := range []net.Conn{ofPod, ofNode} {
-					if _, err := c.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
-						n.check(fmt.Errorf("the connection from %s was not reset: %w", c.LocalAddr(), err))
-					}
-				}
+				n.awaitReset(ofPod)
+				n.awaitReset(ofNode)
 				t.Logf("reset after %s", time.Since(begun))
 				if _, who := n.connect(node); who != "cp2" || !n.reaches("cp2") {
 					t.Errorf("a new connection did not reach cp2")
@@ -230,6 +235,45 @@ func TestServiceFailover(t *testing.T) {
 func TestServiceFailoverDuringHandshake(t *testing.T) {
 	n := newServiceNet(t, "10.96.0.1:443")
 	n.check(n.Unplug(cp1, false))
+	if !n.reaches("cp2") {
+		t.Error("it did not reach cp2")
+	}
+}
+
+// The node still tracks a connection that it has reset. A new one from the same port must not be taken for it.
+func TestServiceFailoverFromSamePort(t *testing.T) {
+	for _, service := range []string{"10.96.0.1:443", "[fd96::1]:443"} {
+		for name, from := range map[string]int{"pod": pod, "node": node} {
+			t.Run(name+" "+service, func(t *testing.T) {
+				n := newServiceNet(t, service)
+				n.run(node, "sysctl -w net.netfilter.nf_conntrack_tcp_timeout_close=600") // older kernels keep it as established
+				old, _ := n.connect(from)
+
+				n.check(n.Unplug(cp1, false))
+				n.awaitReset(old)
+				old.Close()
+
+				n.source = old.LocalAddr()
+				if _, who := n.connect(from); who != "cp2" {
+					t.Errorf("the new connection reached %s", who)
+				}
+			})
+		}
+	}
+}
+
+// A connection that goes to a silent server while a firewall has deleted the table is redirected once the table is back.
+func TestServiceFailoverAfterFirewallReload(t *testing.T) {
+	n := newServiceNet(t, "10.96.0.1:443")
+	old, _ := n.connect(pod)
+	n.check(n.Unplug(cp1, false))
+	n.awaitReset(old)
+	time.Sleep(4 * failover.Hold) // for the sweeps that follow a failure
+
+	n.check(n.second.Process.Signal(syscall.SIGSTOP))
+	n.run(node, "nft delete table ip", failover.Table)
+	time.AfterFunc(failover.Hold, func() { _ = n.second.Process.Signal(syscall.SIGCONT) })
+
 	if !n.reaches("cp2") {
 		t.Error("it did not reach cp2")
 	}

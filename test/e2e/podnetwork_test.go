@@ -108,7 +108,7 @@ k create deployment late --image=none; until k get replicasets -l app=late -o na
 		`cp -p /root/cni $cni; k wait node w1 --for=condition=Ready`},
 	// coreos/bugs#1743
 	{"bridge netfilter off", "w1", `sysctl -w net.bridge.bridge-nf-call-iptables=0`, `sysctl -w net.bridge.bridge-nf-call-iptables=1`},
-	// Outside kube-system, a quota stops only an application, which changes no exit code.
+	// A quota that stops only an application changes no exit code.
 	{"quota used up", "cp1", `k -n kube-system create quota full --hard=pods=1
 k -n kube-system wait quota full --for=jsonpath='{.status.used.pods}'
 k -n kube-system create deployment late --image=none; k -n kube-system wait deployment late --for=condition=ReplicaFailure`,

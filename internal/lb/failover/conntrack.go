@@ -24,6 +24,7 @@ type flow struct {
 	answered                bool
 	state                   uint8  // of TCP; 0 for other protocols
 	original                []byte // the tuple that identifies it
+	id                      []byte // tells it from a later connection with that tuple
 }
 
 // conntrack is a connection to the kernel's table of one IP family.
@@ -81,6 +82,7 @@ func (c conntrack) flows() (all []flow, err error) {
 func (c conntrack) forget(f flow) error {
 	tuple := netlink.NewAttributeEncoder()
 	tuple.Bytes(netlink.Nested|nl.CTA_TUPLE_ORIG, f.original)
+	tuple.Bytes(nl.CTA_ID, f.id)
 	if _, err := c.execute(nl.IPCTNL_MSG_CT_DELETE, netlink.Acknowledge, tuple); !errors.Is(err, unix.ENOENT) {
 		return err
 	}
@@ -89,6 +91,7 @@ func (c conntrack) forget(f flow) error {
 
 func parseFlow(data []byte) (f flow) {
 	f.original = attribute(data, nl.CTA_TUPLE_ORIG)
+	f.id = attribute(data, nl.CTA_ID)
 	f.client, f.service = parseTuple(f.original)
 	f.server, _ = parseTuple(attribute(data, nl.CTA_TUPLE_REPLY))
 	if status := attribute(data, nl.CTA_STATUS); len(status) == 4 {

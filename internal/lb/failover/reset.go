@@ -18,8 +18,9 @@ import (
 //
 // The table resets a connection as soon as the client sends a packet, but a client that waits for a response or a watch event sends
 // none for 30 s. So each client is sent a probe: a segment outside its window, which TCP must answer with an ACK. A connection that
-// is not established yet is only forgotten, so that its retransmitted SYN goes to a ready server.
-func resetConnections(service netip.AddrPort, failed []netip.AddrPort) (n int, err error) {
+// is not established yet is only forgotten, so that its retransmitted SYN goes to a ready server. The last sweep forgets the
+// others too, because the kernel can go on tracking them for days, and would take a new connection from the same port for the old one.
+func resetConnections(service netip.AddrPort, failed []netip.AddrPort, last bool) (n int, err error) {
 	table, err := dialConntrack(service)
 	if err != nil {
 		return 0, fmt.Errorf("list the connections: %w", err)
@@ -35,13 +36,20 @@ func resetConnections(service netip.AddrPort, failed []netip.AddrPort) (n int, e
 		return 0, fmt.Errorf("list the connections: %w", err)
 	}
 	for _, f := range flows {
+		if !slices.Contains(failed, f.server) {
+			continue
+		}
+
 		switch {
-		case !slices.Contains(failed, f.server):
 		case !f.answered:
-			n, err = n+1, errors.Join(err, table.forget(f))
+			n++
 		case f.state == nl.TCP_CONNTRACK_ESTABLISHED:
 			n++
 			_ = unix.Sendto(raw, probe(service, f.client), 0, socketAddress(f.client.Addr())) // its pod, and the route to it, may be gone
+		}
+
+		if last || !f.answered {
+			err = errors.Join(err, table.forget(f))
 		}
 	}
 	return n, err

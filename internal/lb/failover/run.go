@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
-	"slices"
 	"strings"
 	"time"
 
@@ -93,16 +92,13 @@ func (n *node) apply(r routes, now time.Time) Status {
 	if n.written.IsZero() {
 		n.sweeps = max(n.sweeps, 1)
 	}
-	if slices.ContainsFunc(r.failed, func(at netip.AddrPort) bool { return !slices.Contains(n.routes.failed, at) }) {
-		n.sweeps = sweeps
-	}
 	if n.written.IsZero() || !r.equal(n.routes) || active && now.Sub(n.written) >= lifetime/4 {
 		if err := n.write(r, now); err != nil {
 			return Status{Off, fmt.Sprintf("could not write the nftables table %s: %v", Table, err)}
 		}
 	}
 	if n.sweeps > 0 {
-		found, err := resetConnections(n.service, r.failed)
+		found, err := resetConnections(n.service, r.failed, n.sweeps == 1)
 		if err != nil {
 			return Status{Off, "could not reset connections: " + err.Error()}
 		}
@@ -119,6 +115,11 @@ func (n *node) apply(r routes, now time.Time) Status {
 
 func (n *node) write(r routes, now time.Time) error {
 	renewed := !n.written.IsZero() && r.equal(n.routes) && renewTable(n.service, r) == nil
+	newOrExpired := !renewed || time.Since(n.written) >= lifetime // the renewal itself may have been slow
+	if newOrExpired && len(r.failed) > 0 {
+		n.sweeps = sweeps // until now, connections could go to a failed server
+	}
+
 	n.routes, n.written = r, time.Time{}
 	if !renewed {
 		if err := writeTable(n.service, r); err != nil {

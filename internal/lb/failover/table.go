@@ -68,6 +68,10 @@ func writeTable(service netip.AddrPort, r routes) error {
 	chain("redirect_local", nftables.ChainTypeNAT, nftables.ChainHookOutput, -105, redirect)
 	// With the node's address as its source, a connection takes the path that the health checks have tested.
 	chain("masquerade_redirected", nftables.ChainTypeNAT, nftables.ChainHookPostrouting, 95, translatedTo(r.ready, current, &expr.Masq{}))
+	// A new connection that reuses a source port is tracked as the old one until a sweep forgets that. Its SYN is then retransmitted.
+	delay := trackedTo(service, r.failed, current, append(syn(), &expr.Verdict{Kind: expr.VerdictDrop})...)
+	chain("delay_pods", nftables.ChainTypeFilter, nftables.ChainHookPrerouting, -155, delay)
+	chain("delay_local", nftables.ChainTypeFilter, nftables.ChainHookOutput, -155, delay)
 	reject := &expr.Reject{Type: unix.NFT_REJECT_TCP_RST}
 	// A reset for a packet from a bridge is not translated back, so pods' packets are rejected while they still have the Service's address.
 	pods := trackedTo(service, r.failed, current, reject)
@@ -160,6 +164,13 @@ func trackedTo(service netip.AddrPort, servers []netip.AddrPort, current *nftabl
 			[]expr.Any{&expr.Ct{Register: 1, Key: expr.CtKeySRC, Direction: replyDirection}, is(at.Addr().AsSlice())}, action))
 	}
 	return rules
+}
+
+// syn matches TCP segments that open a connection.
+func syn() []expr.Any {
+	const flagsOffset, flagSYN = 13, 0x02
+	return []expr.Any{load(expr.PayloadBaseTransportHeader, flagsOffset, 1),
+		&expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 1, Mask: []byte{flagSYN}, Xor: []byte{0}}, is([]byte{flagSYN})}
 }
 
 // untrackProbes exempts this process's probes from connection tracking, which would give them another source port.
