@@ -21,7 +21,8 @@ func Abandon() { sh(r.Start) }`,
 		"internal/remote/start.sh":   "",
 		table:                        "package e2e\nvar scenarios = []scenario{\n{\"roll\", testRoll},\n{\"undo\", testUndo},\n}",
 		suite + "/roll_test.go":      "package e2e; func testRoll() { c.reboots() }",
-		suite + "/helpers_test.go":   "package e2e; func (c *cluster) reboots() {}",
+		suite + "/helpers_test.go":   "package e2e; func (c *cluster) reboots() { list := c.hosts() }",
+		suite + "/run_test.go":       "package e2e; func list() { print(scenarios) }",
 		suite + "/undo_test.go":      "package e2e; func testUndo() {}",
 	} {
 		tree[file] = &fstest.MapFile{Data: []byte(text)}
@@ -32,7 +33,7 @@ func Abandon() { sh(r.Start) }`,
 	store := Store(t.TempDir())
 	testenv.Check(t, store.Write("roll", testenv.Must(NewIndex(tree)).Files("roll", ran)))
 	want := []string{"internal/remote/scripts.go", "internal/remote/stop.sh", "internal/remote/table.go", "internal/roll/roll.go",
-		suite + "/helpers_test.go", suite + "/roll_test.go"}
+		suite + "/helpers_test.go", suite + "/roll_test.go", suite + "/run_test.go"}
 	if got := testenv.Must(store.Read("roll")); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -76,7 +76,9 @@ func (x *Index) add(tree fs.FS, file string) error {
 	span := func(n ast.Node) Block {
 		return Block{File: file, First: positions.Position(n.Pos()).Line, Last: positions.Position(n.End()).Line}
 	}
-	x.addDeclarations(tree, parsed, span)
+	if file != table { // otherwise, any name that leads to the table would lead to every scenario
+		x.addDeclarations(tree, parsed, span)
+	}
 	x.addUses(parsed, span)
 	return nil
 }
