@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,10 @@ const neglected = "v1.21.2"
 
 // oldStops are the patch releases that are quickest to get.
 var oldStops = strings.Fields("v1.22.4 v1.23.6 v1.24.3 v1.25.3 v1.26.15 v1.27.16 v1.28.15 v1.29.4 v1.30.3 v1.31.4 v1.32.3 v1.33.4")
+
+// withDownloads is for the whole upgrade. conda-forge has no 1.26 to 1.28, and not every module proxy serves their libraries.
+var withDownloads = withDocker(4, 2).needing(requirement{"QUORATE_E2E_DOWNLOADS=1, which says that it can get Kubernetes 1.26 to 1.28",
+	os.Getenv("QUORATE_E2E_DOWNLOADS") != "", "neglected-prebuilt"})
 
 // onMasters is a workload that would have no node from 1.24 on.
 const onMasters = `apiVersion: apps/v1
@@ -31,7 +36,12 @@ spec:
 
 // testNeglected takes a single kubeadm 1.21 control plane node on Docker, with expired certificates and the programs of CentOS 7, to
 // three nodes at a current version.
-func testNeglected(t *testing.T, c *cluster) {
+func testNeglected(t *testing.T, c *cluster) { c.neglectedTo(t, upgradeTo) }
+
+// testNeglectedPrebuilt ends before the first version that conda-forge lacks.
+func testNeglectedPrebuilt(t *testing.T, c *cluster) { c.neglectedTo(t, "v1.25.3") }
+
+func (c *cluster) neglectedTo(t *testing.T, version string) {
 	if !c.timed { // six hosts that import images on a few cores would starve etcd until it holds an election
 		c.requestsFirst(t)
 	}
@@ -40,11 +50,11 @@ func testNeglected(t *testing.T, c *cluster) {
 	c.rescue(t)
 	c.outgrow(t)
 	c.retireOldHosts(t)
-	c.aimsAt(t, upgradeTo)
+	c.aimsAt(t, version)
 	fetching := run(t, c.dir, "artifacts", "build", "--from", neglected).want(t, 0).took
 	c.upgradeUntilBlocked(t)
-	c.finishUpgrade(t)
-	c.measured(t, "from adoption to "+upgradeTo, time.Since(begun)-fetching, time.Hour)
+	c.finishUpgrade(t, version)
+	c.measured(t, "from adoption to "+version, time.Since(begun)-fetching, time.Hour)
 }
 
 func (c *cluster) neglect(t *testing.T) {
@@ -114,13 +124,13 @@ func (c *cluster) upgradeUntilBlocked(t *testing.T) {
 	c.podsWork(t, "cp2", "cp3", "cp4", "w2")
 }
 
-func (c *cluster) finishUpgrade(t *testing.T) {
+func (c *cluster) finishUpgrade(t *testing.T, version string) {
 	fixed := strings.NewReplacer("/master:", "/control-plane:",
 		"Exists}", "Exists}, {key: node-role.kubernetes.io/control-plane, operator: Exists}").Replace(onMasters)
 	c.pipe(t, "cp2", fixed, `kubectl --kubeconfig=/etc/kubernetes/admin.conf apply -f -`)
 	c.kubectlOn(t, "cp2", "rollout", "status", "deployment/dashboard")
 	c.planned(t, func() { c.converge(t) })
-	c.runsVersion(t, "cp2", upgradeTo)
+	c.runsVersion(t, "cp2", version)
 	c.voters(t, c.controlPlanes()...)
 	c.podsWork(t, "cp2", "cp3", "cp4", "w2")
 	c.kubectlOn(t, "cp3", "rollout", "status", "deployment/dashboard")

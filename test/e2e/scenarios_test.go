@@ -328,11 +328,12 @@ var scenarios = []scenario{
 	{"etcd-minor-external", inRelease, 150, hosts(1, 0, "--etcd", "3").isolated("far"), nil, testEtcdMinorExternal, upgrading},
 	{"etcd-minor-units", inRelease, 180, hosts(3, 1).isolated("far"), nil, testEtcdMinorUnits, upgrading},
 
-	// Before a release: old clusters on Docker. The first run of neglected compiles Kubernetes 1.26 to 1.28.
+	// Before a release: old clusters on Docker.
 	{"old-kubeadm", inRelease, 480, withDocker(4, 1).needing(cgroupV1("adopt-change")), nil, testOldKubeadm, adoption},
 	{"old-units", inRelease, 440, withDocker(3, 1).needing(cgroupV1("units-expired")), nil, testOldUnits, handWritten},
 	{"roll-docker", inRelease, 420, withDocker(1, 1), nil, testRollDocker, recipes},
-	{"neglected", inRelease, 3600, withDocker(4, 2), nil, testNeglected, upgrading},
+	{"neglected-prebuilt", inRelease, 2400, withDocker(4, 2), nil, testNeglectedPrebuilt, upgrading},
+	{"neglected", inRelease, 3600, withDownloads, nil, testNeglected, upgrading},
 
 	// Before a release: crash trials, drills and fuzzing at full size.
 	{"create-killed-often", inRelease, 600, nil, nil, testKilled, nil},
@@ -362,7 +363,7 @@ var scenarios = []scenario{
 	{"bench-move-all", benchmark, 180, movable, nil, testMoveAll, nil},
 	{"bench-rotate-ca", benchmark, 420, hosts(3, 2), nil, testRotateCA, nil},
 	{"bench-seven-minors", benchmark, 1900, hosts(3, 2).isolated("far"), nil, testFarForgotten, nil},
-	{"bench-neglected", benchmark, 3600, withDocker(4, 2), nil, testNeglected, nil},
+	{"bench-neglected", benchmark, 3600, withDownloads, nil, testNeglected, nil},
 	{"bench-networks", benchmark, 600, nil, nil, testNetworkRatios, nil},
 	{"mutations-kubeadm", benchmark, 9000, kubeadmToMutate, nil, testMutations, diagnosis},
 	{"mutations-units", benchmark, 7200, unitsToMutate, nil, testMutations, diagnosis},
