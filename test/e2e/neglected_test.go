@@ -34,12 +34,22 @@ spec:
       containers: [{name: c, image: "k8s.gcr.io/pause:3.4.1"}]
 `
 
+// onOldRegistry prints the names of the images in kube-system that are from kubeadm's default registry before 1.25.
+const onOldRegistry = `kubectl --kubeconfig=/etc/kubernetes/admin.conf -n kube-system get pods \
+	-o 'jsonpath={.items[*].spec.containers[*].image}' | tr ' ' '\n' | sed -n 's,^k8s.gcr.io/\([^:]*\).*,\1,p' | sort -u`
+
 // testNeglected takes a single kubeadm 1.21 control plane node on Docker, with expired certificates and the programs of CentOS 7, to
 // three nodes at a current version.
-func testNeglected(t *testing.T, c *cluster) { c.neglectedTo(t, upgradeTo) }
+func testNeglected(t *testing.T, c *cluster) {
+	c.neglectedTo(t, upgradeTo)
+	c.hasNone(t, "cp2", onOldRegistry)
+}
 
-// testNeglectedPrebuilt ends before the first version that conda-forge lacks.
-func testNeglectedPrebuilt(t *testing.T, c *cluster) { c.neglectedTo(t, "v1.25.3") }
+// testNeglectedPrebuilt ends before the first version that conda-forge lacks. etcd's image moves only with its next version.
+func testNeglectedPrebuilt(t *testing.T, c *cluster) {
+	c.neglectedTo(t, "v1.25.3")
+	c.awaitOutput(t, "only etcd's image has its old name", "etcd", "cp2", onOldRegistry)
+}
 
 func (c *cluster) neglectedTo(t *testing.T, version string) {
 	if !c.timed { // six hosts that import images on a few cores would starve etcd until it holds an election
@@ -135,9 +145,7 @@ func (c *cluster) finishUpgrade(t *testing.T, version string) {
 	c.podsWork(t, "cp2", "cp3", "cp4", "w2")
 	c.kubectlOn(t, "cp3", "rollout", "status", "deployment/dashboard")
 	c.kubectlOn(t, "cp4", "get", "configmap", "earlier")
-	c.hasNone(t, "cp2", `export KUBECONFIG=/etc/kubernetes/admin.conf
-kubectl get nodes -o yaml | grep node-role.kubernetes.io/master
-kubectl -n kube-system get pods -o 'jsonpath={.items[*].spec.containers[*].image}' | grep k8s.gcr.io; true`)
+	c.hasNone(t, "cp2", `kubectl --kubeconfig=/etc/kubernetes/admin.conf get nodes -o yaml | grep node-role.kubernetes.io/master; true`)
 	c.on(t, "cp2", `kubeadm upgrade node phase kubelet-config --dry-run`) // reads both of its ConfigMaps
 }
 
