@@ -13,7 +13,7 @@ jobs:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0, persist-credentials: false}
       - uses: ./.github/actions/make
-        with: {arguments: "test-release RESUME= QUORATE_E2E_DOWNLOADS=1 SHARD=${{ matrix.shard }}/12"}
+        with: {arguments: "test-release RESUME= SHARD=${{ matrix.shard }}/12"}
 
   online:
     runs-on: ubuntu-24.04

@@ -332,7 +332,7 @@ var scenarios = []scenario{
 	{"old-kubeadm", inRelease, 480, withDocker(4, 1).needing(cgroupV1("adopt-change")), nil, testOldKubeadm, adoption},
 	{"old-units", inRelease, 440, withDocker(3, 1).needing(cgroupV1("units-expired")), nil, testOldUnits, handWritten},
 	{"roll-docker", inRelease, 420, withDocker(1, 1), nil, testRollDocker, recipes},
-	{"neglected-prebuilt", inRelease, 2400, withDocker(4, 2), nil, testNeglectedPrebuilt, upgrading},
+	{"neglected-prebuilt", inRelease, 2400, withDocker(4, 2).needing(cgroupV1("seven-minors")), nil, testNeglectedPrebuilt, upgrading},
 	{"neglected", inRelease, 3600, withDownloads, nil, testNeglected, upgrading},
 
 	// Before a release: crash trials, drills and fuzzing at full size.

@@ -24,7 +24,8 @@ func (l List) exercising(file string) List {
 		return slices.ContainsFunc(s.Paths, func(prefix string) bool { return strings.HasPrefix(file, prefix) })
 	}
 	measured := l.Where(func(s Scenario) bool { return slices.Contains(s.Files, file) })
-	for dir := file; len(measured) == 0 && dir != "." && reachesLabs(file); {
+	dir, _, _ := strings.Cut(file, "/testdata/") // any test can read such a file by its path
+	for len(measured) == 0 && dir != "." && reachesLabs(file) {
 		dir = path.Dir(dir)
 		measured = l.Where(func(s Scenario) bool {
 			return slices.ContainsFunc(s.Files, func(other string) bool { return dir == "." || strings.HasPrefix(other, dir+"/") })

@@ -31,6 +31,18 @@ func TestExercising(t *testing.T) {
 	}
 }
 
+func TestExercisingTestDataThatIsReadByPath(t *testing.T) {
+	l := List{
+		{Name: "embeds", Files: []string{"test/e2e/embeds_test.go", "test/e2e/testdata/embedded.sh"}},
+		{Name: "reads", Files: []string{"test/e2e/reads_test.go"}},
+	}
+	for file, want := range map[string]string{"test/e2e/testdata/embedded.sh": "embeds", "test/e2e/testdata/read.sh": "embeds reads"} {
+		if got := strings.Join(l.Exercising([]string{file}).Names(), " "); got != want {
+			t.Errorf("%s: got %q, want %q", file, got, want)
+		}
+	}
+}
+
 func TestUnproven(t *testing.T) {
 	changed := func(commit string) ([]string, error) {
 		files, known := map[string][]string{"head": nil, "older": {"internal/roll/reboot.sh"}}[commit]
