@@ -17,7 +17,7 @@ const neglected = "v1.21.2"
 var oldStops = strings.Fields("v1.22.4 v1.23.6 v1.24.3 v1.25.3 v1.26.15 v1.27.16 v1.28.15 v1.29.4 v1.30.3 v1.31.4 v1.32.3 v1.33.4")
 
 // withDownloads is for the whole upgrade. conda-forge has no 1.26 to 1.28, and not every module proxy serves their libraries.
-var withDownloads = withDocker(4, 2).needing(requirement{"QUORATE_E2E_DOWNLOADS=1, which says that it can get Kubernetes 1.26 to 1.28",
+var withDownloads = withDocker(4, 2).needing(requirement{"a confirmed source of Kubernetes 1.26 to 1.28 (QUORATE_E2E_DOWNLOADS=1)",
 	os.Getenv("QUORATE_E2E_DOWNLOADS") != "", "neglected-prebuilt"})
 
 // onMasters is a workload that would have no node from 1.24 on.
@@ -35,8 +35,9 @@ spec:
 `
 
 // onOldRegistry prints the names of the images in kube-system that are from kubeadm's default registry before 1.25.
-const onOldRegistry = `kubectl --kubeconfig=/etc/kubernetes/admin.conf -n kube-system get pods \
-	-o 'jsonpath={.items[*].spec.containers[*].image}' | tr ' ' '\n' | sed -n 's,^k8s.gcr.io/\([^:]*\).*,\1,p' | sort -u`
+const onOldRegistry = `images=$(kubectl --kubeconfig=/etc/kubernetes/admin.conf -n kube-system get pods \
+	-o 'jsonpath={.items[*].spec.containers[*].image}') || exit
+printf '%s\n' $images | sed -n 's,^k8s.gcr.io/\([^:]*\).*,\1,p' | sort -u`
 
 // testNeglected takes a single kubeadm 1.21 control plane node on Docker, with expired certificates and the programs of CentOS 7, to
 // three nodes at a current version.
@@ -145,7 +146,8 @@ func (c *cluster) finishUpgrade(t *testing.T, version string) {
 	c.podsWork(t, "cp2", "cp3", "cp4", "w2")
 	c.kubectlOn(t, "cp3", "rollout", "status", "deployment/dashboard")
 	c.kubectlOn(t, "cp4", "get", "configmap", "earlier")
-	c.hasNone(t, "cp2", `kubectl --kubeconfig=/etc/kubernetes/admin.conf get nodes -o yaml | grep node-role.kubernetes.io/master; true`)
+	c.hasNone(t, "cp2", `nodes=$(kubectl --kubeconfig=/etc/kubernetes/admin.conf get nodes -o yaml) || exit
+echo "$nodes" | grep node-role.kubernetes.io/master; true`)
 	c.on(t, "cp2", `kubeadm upgrade node phase kubelet-config --dry-run`) // reads both of its ConfigMaps
 }
 
