@@ -83,6 +83,8 @@ func (c *cluster) rescue(t *testing.T) {
 	c.adoptInto(t, "expired certificates")
 	c.converge(t)
 	c.podsWork(t, "cp1", "w1")
+	// Names resolve once one CoreDNS pod is ready, and status reports the other until it is.
+	c.kubectlOn(t, "cp1", "-n", "kube-system", "wait", "--for=condition=Ready", "pod", "-l", "k8s-app=kube-dns", "--timeout=60s")
 	run(t, c.dir, "status").want(t, 0).says(t, "matches the file")
 	t.Log(run(t, c.dir, "doctor", "upgrade").says(t, "Docker", "w1", "dashboard", "cgroup v1").out)
 
