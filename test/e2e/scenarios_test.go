@@ -224,7 +224,7 @@ var scenarios = []scenario{
 	{"adopt-extend-expired", inRelease, 270, hosts(2, 0), nil, testExtendExpiredKubeadm, keyMaterial},
 	{"extend-ca", inRelease, 270, hosts(3, 2).created(), nil, testExtendCA, keyMaterial},
 	{"adopt-endpoint", inRelease, 300, hosts(2, 2), nil, testAdoptEndpoint, adoption},
-	{"adopt-old-layout", inRelease, 480, hosts(3, 1), nil, testAdoptOld, adoption},
+	{"adopt-old-layout", inRelease, 480, hosts(3, 1).on(upgradeFrom), nil, testAdoptOld, adoption},
 	{"adopt-behind-haproxy", inRelease, 200, hosts(2, 1), nil, testAdoptBehindHAProxy, adoption},
 	{"kubespray-options", inRelease, 210, hosts(2, 2).on(upgradeFrom), nil, testKubesprayOptions, installers},
 	{"adopt-worker-proxy", inRelease, 150, hosts(2, 1), nil, testAdoptWorkerProxy, adoption},
