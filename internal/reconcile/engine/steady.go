@@ -3,11 +3,14 @@ package engine
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/service"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/seconds"
@@ -87,13 +90,27 @@ func (w *work) holds(have model.Cluster) bool {
 func (w *work) awaitsStart(ob *observe.Observation) bool {
 	for _, f := range ob.Facts {
 		for _, is := range f.Services {
-			if !is.Up && !is.CrashLooping && (is.Young || is.Moving) {
+			if starting(is) {
 				w.starts++
 				return w.starts <= maxStarts
 			}
 		}
 	}
 	return false
+}
+
+func starting(is service.State) bool { return !is.Up && !is.CrashLooping && (is.Young || is.Moving) }
+
+// sparingKubelets leaves out the start of a kubelet that is already starting while another step runs on its host. That step may have
+// restarted it as a side effect.
+func (w *work) sparingKubelets(ob *observe.Observation, st plan.Stage) plan.Stage {
+	st.Steps = lists.Where(st.Steps, func(s plan.Step) bool {
+		a := s.About()
+		hostIsBusy := slices.ContainsFunc(w.active, func(r *running) bool { return r.about.Host == a.Host })
+		redundant := a.Kind == "run-kubelet" && hostIsBusy && starting(ob.Facts[a.Host].Services[model.Kubelet])
+		return !redundant
+	})
+	return st
 }
 
 func (w *work) observeAgain(ctx context.Context) (*observe.Observation, error) {

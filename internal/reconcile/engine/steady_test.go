@@ -87,3 +87,56 @@ func TestRecoveryWaitsForRestartedKubelet(t *testing.T) {
 		})
 	}
 }
+
+// Restoring a manifest restarts the kubelet. If the engine observes the host at that moment, it must not restart the kubelet once more.
+// It does start one that has stopped.
+func TestKubeletObservedDuringAnotherStep(t *testing.T) {
+	for name, tc := range map[string]struct {
+		is     service.State
+		starts bool
+	}{
+		"just started":  {service.State{Young: true}, false},
+		"restarting":    {service.State{Moving: true}, false},
+		"stopped":       {service.State{}, true},
+		"crash-looping": {service.State{Young: true, CrashLooping: true}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			started := false
+			for seed := range uint64(10) { // the step has to last until the next observation of all hosts
+				synctest.Test(t, func(t *testing.T) { started = startsKubelet(t, seed, tc.is) || started })
+			}
+			if started != tc.starts {
+				t.Errorf("the engine started the kubelet: %t", started)
+			}
+		})
+	}
+}
+
+// startsKubelet starts cp1's API server, during which its kubelet is observed once in the given state.
+func startsKubelet(t *testing.T, seed uint64, is service.State) (started bool) {
+	w := simulated(seed, "cp1 cp2 cp3", "cp1 cp2 cp3")
+	w.truth, w.want = steptest.Pods(w.truth), steptest.Pods(w.want)
+	w.truth.Edit("cp1", func(h *model.Host) { h.Components[model.APIServer].Running, h.Ready = model.Is(""), model.Is(false) })
+	w.facts = map[model.HostID]inspect.Facts{"cp1": {Services: map[model.Component]service.State{model.Kubelet: is}}}
+	w.late = func(c *model.Cluster) {
+		w.until = time.Time{}
+		if !c.At("cp1").Runs(model.APIServer) {
+			c.Edit("cp1", func(h *model.Host) { h.Components[model.Kubelet].Running = model.Is("") })
+		}
+	}
+	e := &Engine{eyes: w, rules: w.rules(), Events: func(ev Event) {
+		if ev.Kind == StepRun && ev.Step.Kind == "run-kube-apiserver" {
+			w.until = time.Now().Add(time.Hour)
+		}
+		started = started || ev.Kind == StepRun && ev.Step.Kind == "run-kubelet"
+	}}
+
+	p, _, err := e.Plan(t.Context())
+	if err != nil || p.Empty() {
+		t.Fatal(p.Text(), err)
+	}
+	if err := errors.Join(e.Apply(t.Context(), p), w.done()); err != nil {
+		t.Error(err)
+	}
+	return started
+}

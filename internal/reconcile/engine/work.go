@@ -72,7 +72,7 @@ func (w *work) run(ctx context.Context) error {
 		if !holds && !w.risky() {
 			next, _ = plan.Next(ob.Have, ob.Goal.Want, w.rules, w.steps()) // end reports the steps that stay refused
 		}
-		next, gated := w.throughGate(ob, next)
+		next, gated := w.throughGate(ob, w.sparingKubelets(ob, next))
 		switch idle := len(next.Steps) == 0 && len(w.active) == 0; {
 		case holds, idle && sees == atRest && w.awaitsStart(ob):
 			sees = allNow
