@@ -170,7 +170,8 @@ func (s *session) probed(cmd *cobra.Command, f form, ob *observe.Observation, pr
 		return fmt.Errorf("--probe: %w; apply without it", err)
 	}
 	if p.Waits() && !f.json() {
-		fmt.Fprintln(cmd.ErrOrStderr(), "probe: no API server responds yet; probing starts as soon as one does")
+		fmt.Fprintln(cmd.ErrOrStderr(),
+			"probe: no host reaches the API at the cluster file's endpoint yet; probing starts as soon as one does")
 	}
 	failed := do()
 	report, err := p.Stop(context.WithoutCancel(cmd.Context()))
