@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"quorate.dev/quorate/internal/check/baseline"
 	"quorate.dev/quorate/internal/client/kubeapi"
@@ -204,7 +205,21 @@ func podsNote(ctx context.Context, api *kubeapi.Client, ob *observe.Observation,
 		notes = append(notes, "these pods are not restarted, and lose API access if they read the CA only at startup: "+certs.PodNames(stay,
 			most))
 	}
-	return notes, nil
+	return append(notes, servicesNote(stay)...), nil
+}
+
+// servicesNote warns if kube-proxy or CoreDNS is among the pods that lose API access. Both stay ready, and serve what they knew before.
+func servicesNote(stay []kubeapi.CAReader) []string {
+	affected := lists.Where([]string{"kube-proxy", "coredns"}, func(name string) bool {
+		return slices.ContainsFunc(stay, func(p kubeapi.CAReader) bool {
+			return p.Namespace == "kube-system" && strings.HasPrefix(p.Name, name+"-")
+		})
+	})
+	if len(affected) == 0 {
+		return nil
+	}
+	return []string{"changes to Services and their endpoints may not take effect until you restart the pods of " +
+		strings.Join(affected, " and ") + " in kube-system; status and doctor do not detect that"}
 }
 
 // nextNotes tells the operator what to do after this run.
