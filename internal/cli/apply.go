@@ -170,8 +170,7 @@ func (s *session) probed(cmd *cobra.Command, f form, ob *observe.Observation, pr
 		return fmt.Errorf("--probe: %w; apply without it", err)
 	}
 	if p.Waits() && !f.json() {
-		fmt.Fprintln(cmd.ErrOrStderr(),
-			"probe: no host reaches the API at the cluster file's endpoint yet; probing starts as soon as one does")
+		fmt.Fprintln(cmd.ErrOrStderr(), "probe: waiting until a host can reach the API in the way that the cluster file describes")
 	}
 	failed := do()
 	report, err := p.Stop(context.WithoutCancel(cmd.Context()))

@@ -208,7 +208,7 @@ func podsNote(ctx context.Context, api *kubeapi.Client, ob *observe.Observation,
 	return append(notes, servicesNote(stay)...), nil
 }
 
-// servicesNote warns if kube-proxy or CoreDNS is among the pods that lose API access. Both stay ready, and serve what they knew before.
+// servicesNote warns if kube-proxy or CoreDNS is among the pods that may lose API access. Both stay ready without it.
 func servicesNote(stay []kubeapi.CAReader) []string {
 	affected := lists.Where([]string{"kube-proxy", "coredns"}, func(name string) bool {
 		return slices.ContainsFunc(stay, func(p kubeapi.CAReader) bool {
@@ -219,7 +219,7 @@ func servicesNote(stay []kubeapi.CAReader) []string {
 		return nil
 	}
 	return []string{"changes to Services and their endpoints may not take effect until you restart the pods of " +
-		strings.Join(affected, " and ") + " in kube-system; status and doctor do not detect that"}
+		strings.Join(affected, " and ") + " in kube-system; status and doctor may not detect that"}
 }
 
 // nextNotes tells the operator what to do after this run.
