@@ -78,10 +78,8 @@ func (s *Seen) dnsLoop(found say) {
 	}
 }
 
-func isDNS(p corev1.Pod) bool { return p.Labels["k8s-app"] == "kube-dns" }
-
 func isOrdinary(p corev1.Pod) bool {
-	return !kubeapi.IsKubeProxy(p) && !kubeapi.IsNetworkPlugin(p) && !isDNS(p)
+	return !kubeapi.IsKubeProxy(p) && !kubeapi.IsNetworkPlugin(p) && !kubeapi.IsDNS(p)
 }
 
 // failingPods returns the check for one kind of pod.

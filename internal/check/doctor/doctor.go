@@ -157,7 +157,7 @@ var checks = []struct {
 	{"backup", risks("backup"), "node-files disk timer"},
 	{"history", risks("history"), "node-files disk"},
 	{health.PodCreationCheck, unhealthy(health.PodCreationCheck), "webhook admission"},
-	{"pod/dns", manual(failingPods(isDNS)), podCauses + " pod/proxy pod/plugin network-plugin"},
+	{"pod/dns", manual(failingPods(kubeapi.IsDNS)), podCauses + " pod/proxy pod/plugin network-plugin"},
 	{podnetwork.Check, (*Seen).podNetwork, "node-files clock disk certificates runtime settings service address dns-loop " +
 		"pod-network pod/proxy pod/plugin"},
 	{"pod", manual(failingPods(isOrdinary)), podCauses + " pod/proxy pod/plugin network-plugin"},

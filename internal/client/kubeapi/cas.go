@@ -75,6 +75,7 @@ type CAReader struct {
 	Old, Early bool
 	Recent     bool // it was created after that
 	Plugin     bool // it belongs to the network plugin
+	Services   bool // it is kube-proxy or cluster DNS, which implement Services
 }
 
 // CAReaders returns the pods that mount the Kubernetes CA and have not finished.
@@ -113,6 +114,7 @@ func caReader(p *corev1.Pod, since map[string]time.Time) CAReader {
 	}
 	changed, current := since[p.Namespace]
 	r.Ready, r.Plugin = PodReady(p) && !r.Ending, IsNetworkPlugin(*p)
+	r.Services = IsKubeProxy(*p) || IsDNS(*p)
 	r.Recent = current && p.CreationTimestamp.After(changed)
 	r.Old = r.Node != "" && !r.Ending && !r.Recent
 	r.Early = r.Old && !current

@@ -95,6 +95,9 @@ func IsKubeProxy(p corev1.Pod) bool {
 	return p.Namespace == metav1.NamespaceSystem && p.Labels["k8s-app"] == "kube-proxy"
 }
 
+// IsDNS reports whether a pod is labelled as cluster DNS.
+func IsDNS(p corev1.Pod) bool { return p.Labels["k8s-app"] == "kube-dns" }
+
 func (c *Client) restartPods(ctx context.Context, pods, label, node string, selected func(corev1.Pod) bool) error {
 	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"quorate.dev/quorate/internal/check/baseline"
 	"quorate.dev/quorate/internal/client/kubeapi"
@@ -205,21 +204,11 @@ func podsNote(ctx context.Context, api *kubeapi.Client, ob *observe.Observation,
 		notes = append(notes, "these pods are not restarted, and lose API access if they read the CA only at startup: "+certs.PodNames(stay,
 			most))
 	}
-	return append(notes, servicesNote(stay)...), nil
-}
-
-// servicesNote warns if kube-proxy or CoreDNS is among the pods that may lose API access. Both stay ready without it.
-func servicesNote(stay []kubeapi.CAReader) []string {
-	affected := lists.Where([]string{"kube-proxy", "coredns"}, func(name string) bool {
-		return slices.ContainsFunc(stay, func(p kubeapi.CAReader) bool {
-			return p.Namespace == "kube-system" && strings.HasPrefix(p.Name, name+"-")
-		})
-	})
-	if len(affected) == 0 {
-		return nil
+	if services := lists.Where(stay, func(p kubeapi.CAReader) bool { return p.Services }); len(services) > 0 {
+		notes = append(notes, "changes to Services and their endpoints may not take effect until you restart these pods, and status "+
+			"and doctor may not detect that: "+certs.PodNames(services, most))
 	}
-	return []string{"changes to Services and their endpoints may not take effect until you restart the pods of " +
-		strings.Join(affected, " and ") + " in kube-system; status and doctor may not detect that"}
+	return notes, nil
 }
 
 // nextNotes tells the operator what to do after this run.

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"quorate.dev/quorate/internal/client/kubeapi"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/plan"
 	"quorate.dev/quorate/internal/reconcile/step"
@@ -231,23 +230,5 @@ func TestOldUsersInAuditLog(t *testing.T) {
 	got := oldUsers(uses, now.Add(-40*time.Hour), true, now)
 	if len(got) != 1 || !strings.Contains(got[0], "ci job, last seen from 192.0.2.7") {
 		t.Errorf("%q, from:\n%s", got, out)
-	}
-}
-
-func TestServicesNote(t *testing.T) {
-	for pods, want := range map[string]string{
-		"kube-system/coredns-7bc8586dbd-ksrv7 shop/cart-0 kube-system/kube-proxy-5f2sn": "the pods of kube-proxy and coredns in",
-		"kube-system/coredns-7bc8586dbd-ksrv7 kube-system/coredns-7bc8586dbd-nrpsf":     "the pods of coredns in",
-		"shop/coredns-0 kube-system/metrics-server-6f4c8-x2v9q":                         "",
-	} {
-		var stay []kubeapi.CAReader
-		for pod := range strings.FieldsSeq(pods) {
-			namespace, name, _ := strings.Cut(pod, "/")
-			stay = append(stay, kubeapi.CAReader{Pod: kubeapi.Pod{Namespace: namespace, Name: name}})
-		}
-		note := strings.Join(servicesNote(stay), "\n")
-		if !strings.Contains(note, want) || (note == "") != (want == "") {
-			t.Errorf("%s: the note is %q, want one with %q", pods, note, want)
-		}
 	}
 }
