@@ -22,9 +22,6 @@ const (
 	lifetime = 3 * time.Second
 	// dstNAT is IPS_DST_NAT, the bit of a connection's status that says that its destination was translated.
 	dstNAT = 1 << 5
-	// replyDirection is IP_CT_DIR_REPLY. The library sends four big-endian bytes, of which the kernel reads the first.
-	// It logs a line about the length, so rules are written only when they change.
-	replyDirection = 1 << 24
 )
 
 // family describes the packets and tables of one IP version.
@@ -161,7 +158,7 @@ func translated(want bool) []expr.Any {
 func trackedTo(service netip.AddrPort, servers []netip.AddrPort, current *nftables.Set, action ...expr.Any) (rules [][]expr.Any) {
 	for _, at := range servers {
 		rules = append(rules, slices.Concat(to(service, current),
-			[]expr.Any{&expr.Ct{Register: 1, Key: expr.CtKeySRC, Direction: replyDirection}, is(at.Addr().AsSlice())}, action))
+			[]expr.Any{&expr.Ct{Register: 1, Key: expr.CtKeySRC, Direction: expr.CtDirReply}, is(at.Addr().AsSlice())}, action))
 	}
 	return rules
 }
