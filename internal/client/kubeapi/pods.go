@@ -95,8 +95,11 @@ func IsKubeProxy(p corev1.Pod) bool {
 	return p.Namespace == metav1.NamespaceSystem && p.Labels["k8s-app"] == "kube-proxy"
 }
 
-// IsDNS reports whether a pod is labelled as cluster DNS.
-func IsDNS(p corev1.Pod) bool { return p.Labels["k8s-app"] == "kube-dns" }
+// IsDNS reports whether a pod is labelled as cluster DNS, or is in kube-system with the label from CoreDNS's Helm chart.
+func IsDNS(p corev1.Pod) bool {
+	app := p.Labels["k8s-app"]
+	return app == "kube-dns" || app == "coredns" && p.Namespace == metav1.NamespaceSystem
+}
 
 func (c *Client) restartPods(ctx context.Context, pods, label, node string, selected func(corev1.Pod) bool) error {
 	ctx, cancel := limits.With(ctx, limits.APIRequest)

@@ -20,7 +20,7 @@ import (
 // The plan names the pods that implement Services, whatever they are called, unless it evicts them.
 func TestPodsNoteWarnsOfStaleServices(t *testing.T) {
 	pods := corev1.PodList{Items: []corev1.Pod{systemPod("coredns-autoscaler-1", "dns-autoscaler"), systemPod("dns-1", "kube-dns"),
-		systemPod("kube-proxy-1", "kube-proxy")}}
+		systemPod("helm-1", "coredns"), systemPod("kube-proxy-1", "kube-proxy")}}
 	api := testenv.Must(remotetest.FakeAPI(t, func(r *http.Request) (int, any) {
 		if r.URL.Path == "/api/v1/pods" {
 			return http.StatusOK, pods
@@ -29,7 +29,7 @@ func TestPodsNoteWarnsOfStaleServices(t *testing.T) {
 	})(t.Context()))
 	ob := &observe.Observation{Have: steptest.Made("cp1", "w1"), Shared: &pki.Shared{}}
 
-	for evicts, want := range map[bool]string{false: "kube-system/dns-1, kube-system/kube-proxy-1", true: ""} {
+	for evicts, want := range map[bool]string{false: "kube-system/dns-1, kube-system/helm-1, kube-system/kube-proxy-1", true: ""} {
 		notes := testenv.Must(podsNote(t.Context(), api, ob, certs.CARotation{SkipPods: true, RestartPods: evicts}, true))
 		if _, named, _ := strings.Cut(strings.Join(notes, "\n"), "may not detect that: "); named != want {
 			t.Errorf("--restart-pods=%t: the warning names %q, want %q, in %q", evicts, named, want, notes)
