@@ -170,7 +170,7 @@ func (s *session) probed(cmd *cobra.Command, f form, ob *observe.Observation, pr
 		return fmt.Errorf("--probe: %w; apply without it", err)
 	}
 	if p.Waits() && !f.json() {
-		fmt.Fprintln(cmd.ErrOrStderr(), "probe: waiting until a host can reach the API in the way that the cluster file describes")
+		fmt.Fprintln(cmd.ErrOrStderr(), "probe: not started yet; the run goes ahead, and the probe starts once it has a route to the API")
 	}
 	failed := do()
 	report, err := p.Stop(context.WithoutCancel(cmd.Context()))

@@ -99,7 +99,7 @@ func (p *Probing) Stop(ctx context.Context) (traffic.Report, error) {
 	case p.err != nil:
 		return traffic.Report{}, fmt.Errorf("%w: %w", ErrNeverQueried, p.err)
 	}
-	return traffic.Report{}, fmt.Errorf("%w: the API never responded through a node-local load balancer", ErrNeverQueried)
+	return traffic.Report{}, fmt.Errorf("%w: the probe found no route to the API", ErrNeverQueried)
 }
 
 // Waits reports whether the probe has yet to start because the API is not reachable.
@@ -124,7 +124,7 @@ func (e *Engine) startProbe(ctx context.Context, ob *observe.Observation, at mod
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", at, err)
 	}
-	e.tell(Event{Kind: Note, Text: fmt.Sprintf("probing through the node-local load balancer on %s", at)})
+	e.tell(Event{Kind: Note, Text: fmt.Sprintf("probing the API from %s, through %s", at, to)})
 	return p, nil
 }
 
