@@ -105,8 +105,10 @@ func (c *Client) Deployment(ctx context.Context, namespace, name string) (ready,
 	if d.Status.ReadyReplicas == 0 || d.Status.ObservedGeneration < d.Generation { // none is ready, or the status is of an older generation
 		return 0, want, nil
 	}
-	nodes, err := c.ReadyOn(ctx, namespace, metav1.FormatLabelSelector(d.Spec.Selector))
-	return min(int(d.Status.ReadyReplicas), len(nodes)), want, err
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
+	defer cancel()
+	pods, err := c.labelled(ctx, namespace, metav1.FormatLabelSelector(d.Spec.Selector))
+	return min(int(d.Status.ReadyReplicas), len(ReadyOn(pods))), want, err
 }
 
 func (c *Client) get(ctx context.Context, path string, into runtime.Object) error {

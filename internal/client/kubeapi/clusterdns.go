@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"quorate.dev/quorate/internal/util/limits"
 	"quorate.dev/quorate/internal/util/lists"
@@ -24,6 +25,24 @@ func DNSService(services []corev1.Service) (corev1.Service, bool) {
 		return s, true
 	}
 	return lists.Find(all, func(corev1.Service) bool { return true })
+}
+
+// DNSPods returns the pods of cluster DNS: those with the conventional label or, if there are none, those that its Service selects.
+func (c *Client) DNSPods(ctx context.Context) ([]corev1.Pod, error) {
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
+	defer cancel()
+
+	pods, err := c.labelled(ctx, metav1.NamespaceSystem, "k8s-app=kube-dns")
+	if err != nil || len(pods) > 0 {
+		return pods, err
+	}
+
+	services, err := List[corev1.Service](ctx, c.Raw, "/api/v1/namespaces/kube-system/services", nil, nil)
+	dns, _ := DNSService(services)
+	if err != nil || len(dns.Spec.Selector) == 0 {
+		return nil, err
+	}
+	return c.labelled(ctx, metav1.NamespaceSystem, labels.FormatLabels(dns.Spec.Selector))
 }
 
 // HasDNSPort reports whether a Service has port 53.

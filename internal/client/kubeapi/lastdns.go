@@ -8,8 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"quorate.dev/quorate/internal/util/limits"
 )
 
 // dnsStart is how long a new DNS pod may take to become ready before a drain stops waiting for it.
@@ -26,9 +24,7 @@ func (c *Client) EvictSparingDNS(ctx context.Context, p Pod) (held string, err e
 	}
 	dnsEvictions.Lock()
 	defer dnsEvictions.Unlock()
-	soon, cancel := limits.With(ctx, limits.APIRequest)
-	defer cancel()
-	replicas, err := c.labelled(soon, p.Namespace, "k8s-app=kube-dns")
+	replicas, err := c.DNSPods(ctx)
 	if err != nil {
 		return "", err
 	}

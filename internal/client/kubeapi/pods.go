@@ -151,18 +151,14 @@ func (c *Client) Readers(ctx context.Context, namespace, label, configMap, key s
 	return readers(pods, changedAt(m.ManagedFields, key)), err
 }
 
-// ReadyOn lists the node of each ready pod with a label.
-func (c *Client) ReadyOn(ctx context.Context, namespace, label string) ([]string, error) {
-	ctx, cancel := limits.With(ctx, limits.APIRequest)
-	defer cancel()
-	pods, err := c.labelled(ctx, namespace, label)
-	var nodes []string
+// ReadyOn lists the node of each ready pod.
+func ReadyOn(pods []corev1.Pod) (nodes []string) {
 	for _, p := range pods {
 		if p.DeletionTimestamp == nil && PodReady(&p) {
 			nodes = append(nodes, p.Spec.NodeName)
 		}
 	}
-	return nodes, err
+	return nodes
 }
 
 func (c *Client) labelled(ctx context.Context, namespace, label string) ([]corev1.Pod, error) {

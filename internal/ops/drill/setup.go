@@ -23,6 +23,7 @@ import (
 	"quorate.dev/quorate/internal/ops/status"
 	"quorate.dev/quorate/internal/reconcile/observe"
 	"quorate.dev/quorate/internal/render/component"
+	"quorate.dev/quorate/internal/util/lists"
 )
 
 // Setup is an observation, plus the other facts that a drill needs.
@@ -131,8 +132,8 @@ func (setup *Setup) cpuPressure(before *Setup) (most *CPUPressure) {
 
 // queryDNS queries where CoreDNS runs.
 func (setup *Setup) queryDNS(ctx context.Context, api *kubeapi.Client) error {
-	pods, err := podsOf(ctx, api, "k8s-app=kube-dns")
-	for _, p := range pods {
+	pods, err := api.DNSPods(ctx)
+	for _, p := range lists.Where(pods, isActive) {
 		if c := p.Spec.Containers[0]; !kubeapi.PodReady(&p) {
 			setup.flaw(fmt.Errorf("the pod %s is not ready", p.Name))
 		} else if id := model.HostID(p.Spec.NodeName); c.Name == "coredns" {
@@ -147,11 +148,14 @@ func (setup *Setup) queryDNS(ctx context.Context, api *kubeapi.Client) error {
 
 const system = "/namespaces/kube-system/"
 
-// podsOf returns the pods with a label in kube-system that are neither terminating nor completed.
+// podsOf returns the active pods with a label in kube-system.
 func podsOf(ctx context.Context, api *kubeapi.Client, label string) ([]corev1.Pod, error) {
-	return kubeapi.List(ctx, api.Raw, "/api/v1"+system+"pods", map[string]string{"labelSelector": label}, func(p corev1.Pod) bool {
-		return p.DeletionTimestamp == nil && p.Status.Phase != corev1.PodFailed && p.Status.Phase != corev1.PodSucceeded
-	})
+	return kubeapi.List(ctx, api.Raw, "/api/v1"+system+"pods", map[string]string{"labelSelector": label}, isActive)
+}
+
+// isActive reports whether a pod is neither terminating nor completed.
+func isActive(p corev1.Pod) bool {
+	return p.DeletionTimestamp == nil && p.Status.Phase != corev1.PodFailed && p.Status.Phase != corev1.PodSucceeded
 }
 
 // timeout returns the longest value of a flag among a component's processes. A bare number is in milliseconds, as in etcd.

@@ -26,7 +26,8 @@ func (o *Observer) workloads(ctx context.Context, c *kubeapi.Client, aboutToChan
 	defer cancel()
 	var wg sync.WaitGroup
 	wg.Go(func() { last.Fixed, last.Etcd, last.Err = c.FixedServers(ctx) })
-	last.DNSNodes, _ = c.ReadyOn(ctx, "kube-system", observe.DNSPods) // if they cannot be listed, a plan says nothing about them
+	dns, _ := c.DNSPods(ctx) // if they cannot be listed, a plan says nothing about them
+	last.DNSNodes = kubeapi.ReadyOn(dns)
 	wg.Wait()
 	if aboutToChange {
 		return last
