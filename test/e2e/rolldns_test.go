@@ -38,6 +38,8 @@ func testRollSparesDNS(t *testing.T, c *cluster) {
 	kubectl("scale", "deployment/coredns", "--replicas=0")
 	c.awaitKubectlOutput(t, "kubeadm's pods are gone", "", "cp1", "-n", "kube-system", "get", "pods", "-l", "k8s-app=kube-dns", "-o", "name")
 
+	c.drill(t, "run", "--yes", "hang-coredns@cp2").want(t, 3).says(t, "no CoreDNS pod is serving")
+
 	// The command runs as soon as the drain has ended.
 	address := kubectl("get", "service/kube-dns", "-o", "jsonpath={.spec.clusterIP}")
 	connect := "timeout 3 bash -c ': </dev/tcp/" + address + "/53'"

@@ -27,13 +27,14 @@ func DNSService(services []corev1.Service) (corev1.Service, bool) {
 	return lists.Find(all, func(corev1.Service) bool { return true })
 }
 
-// DNSPods returns the pods of cluster DNS: those with the conventional label or, if there are none, those that its Service selects.
+// DNSPods returns the pods of cluster DNS: those with the conventional label or, if none remains, those that its Service selects.
 func (c *Client) DNSPods(ctx context.Context) ([]corev1.Pod, error) {
 	ctx, cancel := limits.With(ctx, limits.APIRequest)
 	defer cancel()
 
 	pods, err := c.labelled(ctx, metav1.NamespaceSystem, "k8s-app=kube-dns")
-	if err != nil || len(pods) > 0 {
+	notEnded := func(p corev1.Pod) bool { return p.Status.Phase != corev1.PodFailed && p.Status.Phase != corev1.PodSucceeded }
+	if err != nil || slices.ContainsFunc(pods, notEnded) {
 		return pods, err
 	}
 

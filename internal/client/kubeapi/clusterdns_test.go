@@ -25,6 +25,8 @@ func TestDNSPods(t *testing.T) {
 			ClusterIP: "10.96.0.10", Ports: []corev1.ServicePort{{Port: port, Protocol: corev1.ProtocolUDP}}, Selector: selector}}
 	}
 	usual, chart, syslog := pod("kube-dns"), pod("coredns"), pod("syslog")
+	evicted := pod("kube-dns")
+	evicted.Status.Phase = corev1.PodFailed
 	ofChart, ofSyslog := service("names", 53, chart.Labels), service("logs", 514, syslog.Labels)
 
 	for name, c := range map[string]struct {
@@ -35,6 +37,7 @@ func TestDNSPods(t *testing.T) {
 		"no Service":                 {[]corev1.Pod{usual, syslog}, nil, []string{"kube-dns"}},
 		"a second DNS server":        {[]corev1.Pod{usual, chart}, []corev1.Service{ofChart}, []string{"kube-dns"}},
 		"another label":              {[]corev1.Pod{chart, syslog}, []corev1.Service{ofSyslog, ofChart}, []string{"coredns"}},
+		"a leftover pod":             {[]corev1.Pod{evicted, chart}, []corev1.Service{ofChart}, []string{"coredns"}},
 		"a Service with no selector": {[]corev1.Pod{syslog}, []corev1.Service{service("kube-dns", 53, nil)}, nil},
 		"no DNS":                     {[]corev1.Pod{syslog}, []corev1.Service{ofSyslog}, nil},
 	} {
