@@ -33,7 +33,9 @@ func (c *Client) DNSPods(ctx context.Context) ([]corev1.Pod, error) {
 	defer cancel()
 
 	pods, err := c.labelled(ctx, metav1.NamespaceSystem, "k8s-app=kube-dns")
-	notEnded := func(p corev1.Pod) bool { return p.Status.Phase != corev1.PodFailed && p.Status.Phase != corev1.PodSucceeded }
+	notEnded := func(p corev1.Pod) bool {
+		return p.Status.Phase != corev1.PodFailed && p.Status.Phase != corev1.PodSucceeded
+	}
 	if err != nil || slices.ContainsFunc(pods, notEnded) {
 		return pods, err
 	}
