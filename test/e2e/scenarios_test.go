@@ -21,7 +21,7 @@ var scenarios = []scenario{
 	{"adopt-upgrade", inQuick, 260, kubeadmGrown, kubeadmUpgraded, testAdoptUpgrade, upgrading},
 	{"adopt-roll-first", inQuick, 70, kubeadmUpgraded, kubeadmUpgraded, testAdoptRollFirst, rolling},
 	{"adopt-roll-refusals", inAll, 40, kubeadmUpgraded, kubeadmUpgraded, testAdoptRollRefusals, rolling},
-	{"adopt-roll-dns", inAll, 80, kubeadmUpgraded, kubeadmUpgraded, testRollSparesDNS, rolling},
+	{"adopt-roll-dns", inAll, 100, kubeadmUpgraded, kubeadmUpgraded, testRollSparesDNS, rolling},
 	{"adopt-pod-failover", inAll, 50, kubeadmUpgraded, kubeadmUpgraded, testPodFailover, balancing},
 	{"adopt-roll", inAll, 220, kubeadmUpgraded, kubeadmUpgraded, testAdoptRoll, rolling},
 	{"adopt-restore", inAll, 180, kubeadmUpgraded, kubeadmUpgraded, testAdoptRestoreInPlace, recovering},
