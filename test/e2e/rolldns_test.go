@@ -40,6 +40,11 @@ func testRollSparesDNS(t *testing.T, c *cluster) {
 
 	c.drill(t, "run", "--yes", "hang-coredns@cp2").want(t, 3).says(t, "no CoreDNS pod is serving")
 
+	// Pods that the Service does not select must not pass for a replacement.
+	kubectl("scale", "deployment/coredns", "--replicas=2")
+	c.awaitKubectl(t, "kubeadm's pods are back", "cp1", "-n", "kube-system", "wait", "deployment/coredns",
+		"--for=jsonpath={.status.readyReplicas}=2")
+
 	// The command runs as soon as the drain has ended.
 	address := kubectl("get", "service/kube-dns", "-o", "jsonpath={.spec.clusterIP}")
 	connect := "timeout 3 bash -c ': </dev/tcp/" + address + "/53'"
@@ -48,8 +53,7 @@ func testRollSparesDNS(t *testing.T, c *cluster) {
 		t.Errorf("cp2 was not drained: it still runs %s", left)
 	}
 
-	kubectl("scale", "deployment/coredns", "--replicas=2")
-	c.awaitKubectl(t, "kubeadm's pods are back", "cp1", "-n", "kube-system", "wait", "deployment/coredns",
+	c.awaitKubectl(t, "kubeadm's pods are ready", "cp1", "-n", "kube-system", "wait", "deployment/coredns",
 		"--for=jsonpath={.status.readyReplicas}=2")
 	kubectl("set", "selector", "service/kube-dns", "k8s-app=kube-dns")
 	kubectl("delete", "deployment/chart", "--cascade=foreground")

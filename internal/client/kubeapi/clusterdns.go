@@ -29,16 +29,26 @@ func DNSService(services []corev1.Service) (corev1.Service, bool) {
 
 // DNSPods returns the pods of cluster DNS: those with the conventional label or, if none remains, those that its Service selects.
 func (c *Client) DNSPods(ctx context.Context) ([]corev1.Pod, error) {
-	ctx, cancel := limits.With(ctx, limits.APIRequest)
-	defer cancel()
-
-	pods, err := c.labelled(ctx, metav1.NamespaceSystem, "k8s-app=kube-dns")
+	pods, err := c.dnsPodsByLabel(ctx)
 	notEnded := func(p corev1.Pod) bool {
 		return p.Status.Phase != corev1.PodFailed && p.Status.Phase != corev1.PodSucceeded
 	}
 	if err != nil || slices.ContainsFunc(pods, notEnded) {
 		return pods, err
 	}
+	return c.dnsPodsByService(ctx)
+}
+
+func (c *Client) dnsPodsByLabel(ctx context.Context) ([]corev1.Pod, error) {
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
+	defer cancel()
+
+	return c.labelled(ctx, metav1.NamespaceSystem, "k8s-app=kube-dns")
+}
+
+func (c *Client) dnsPodsByService(ctx context.Context) ([]corev1.Pod, error) {
+	ctx, cancel := limits.With(ctx, limits.APIRequest)
+	defer cancel()
 
 	services, err := List[corev1.Service](ctx, c.Raw, "/api/v1/namespaces/kube-system/services", nil, nil)
 	dns, _ := DNSService(services)

@@ -24,12 +24,16 @@ func (c *Client) EvictSparingDNS(ctx context.Context, p Pod) (held string, err e
 	}
 	dnsEvictions.Lock()
 	defer dnsEvictions.Unlock()
-	replicas, err := c.DNSPods(ctx)
-	if err != nil {
-		return "", err
-	}
-	if awaitsReplica(p.Name, replicas, time.Now()) {
-		return "it is the last ready DNS pod, and another is starting", nil
+
+	// The two differ while the Service is being switched to another Deployment.
+	for _, list := range []func(context.Context) ([]corev1.Pod, error){c.dnsPodsByLabel, c.dnsPodsByService} {
+		replicas, err := list(ctx)
+		if err != nil {
+			return "", err
+		}
+		if awaitsReplica(p.Name, replicas, time.Now()) {
+			return "it is the last ready replica of a DNS server, and another is starting", nil
+		}
 	}
 	return c.Evict(ctx, p)
 }
