@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +26,10 @@ const (
 	// GivesUp is the total time without a response.
 	GivesUp = pingAfter + pingTimeout
 )
+
+// keyExchanges are Go's defaults. Listing them makes the first fallback X25519 instead of P-384, which is very slow on old API servers.
+var keyExchanges = []tls.CurveID{tls.X25519MLKEM768, tls.SecP256r1MLKEM768, tls.SecP384r1MLKEM1024,
+	tls.X25519, tls.CurveP256, tls.CurveP384, tls.CurveP521}
 
 // Via returns a Config.Dial that connects to an address from a host.
 func Via(from host.Host, address string) func(context.Context) (net.Conn, error) {
@@ -41,6 +46,7 @@ func (c Config) Handshake(ctx context.Context) (*tls.Conn, error) {
 	}
 	config := c.TLS.Clone()
 	config.NextProtos = []string{"h2", "http/1.1"}
+	config.CurvePreferences = keyExchanges
 	conn := tls.Client(raw, config)
 	if err := conn.HandshakeContext(ctx); err != nil {
 		raw.Close()
@@ -54,10 +60,14 @@ type Client struct {
 	http   *http.Client
 	base   string
 	server atomic.Pointer[x509.Certificate]
+	dialed *connections
 }
 
 // Open returns a Client, which connects on its first request unless Standing is set. Without TLS it speaks plain HTTP.
 func (c Config) Open() *Client {
+	dialed := &connections{open: c.Dial}
+	c.Dial = dialed.dial
+
 	var used atomic.Bool
 	t := &http.Transport{ForceAttemptHTTP2: true, HTTP2: &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pingTimeout}}
 	t.DialTLSContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -76,13 +86,51 @@ func (c Config) Open() *Client {
 		return c.Dial(ctx)
 	}
 	if c.TLS == nil {
-		return &Client{http: &http.Client{Transport: t}, base: "http://probe"}
+		return &Client{http: &http.Client{Transport: t}, base: "http://probe", dialed: dialed}
 	}
-	return &Client{http: &http.Client{Transport: t}, base: "https://kubernetes"} // Dial and TLS determine the actual server
+	return &Client{http: &http.Client{Transport: t}, base: "https://kubernetes", dialed: dialed} // Dial and TLS determine the actual server
 }
 
-// Close closes the connection if it is idle. A later request opens a new one.
-func (c *Client) Close() { c.http.CloseIdleConnections() }
+// Close closes the client's connections. A later request opens a new one.
+func (c *Client) Close() {
+	c.http.CloseIdleConnections() // also cancels the dials of requests that have ended
+	c.dialed.close()              // a connection is not idle yet when its request has just timed out
+}
+
+// connections are those that a client has dialed. Each holds one of the few file descriptors of sshd until it is closed.
+type connections struct {
+	open func(context.Context) (net.Conn, error)
+
+	mu  sync.Mutex
+	all []net.Conn
+}
+
+func (c *connections) dial(ctx context.Context) (net.Conn, error) {
+	conn, err := c.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := ctx.Err(); err != nil { // close may have run already
+		conn.Close()
+		return nil, err
+	}
+	c.all = append(c.all, conn)
+	return conn, nil
+}
+
+func (c *connections) close() {
+	c.mu.Lock()
+	all := c.all
+	c.all = nil
+	c.mu.Unlock()
+
+	for _, conn := range all {
+		conn.Close()
+	}
+}
 
 // Server is the certificate of the server that last responded with success, or nil.
 func (c *Client) Server() *x509.Certificate { return c.server.Load() }
