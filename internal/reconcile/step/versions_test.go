@@ -3,6 +3,7 @@ package step_test
 import (
 	"testing"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/plan"
@@ -22,6 +23,8 @@ var upgradeScenes = []scene{
 	{name: "upgrade-handmade", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", handmade: true, then: []string{"upgrade v1.35.2 v1.36.3"}},
 	{name: "upgrade-intermediate", made: "cp1 cp2 cp3|w1 w2", file: "cp1 cp2 cp3|w1 w2", was: steptest.Kubeadm, ways: steptest.Kubeadm,
 		then: []string{"upgrade v1.34.3 v1.35.2", "skipping w2 v1.32.3", "stopped w1 kubelet"}},
+	{name: "upgrade-old-kubelets", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", was: steptest.Kubeadm, ways: steptest.Kubeadm,
+		then: []string{"upgrade v1.23.6 v1.24.3", "skipping w1 v1.23.6"}},
 	{name: "upgrade-patch", made: "cp1 cp2 cp3|w1 w2", file: "cp1 cp2 cp3|w1 w2", batch: 2, then: []string{"upgrade v1.36.2 v1.36.3"}},
 	{name: "emulate", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", then: []string{"emulate v1.35.2 v1.36.3-as-1.35"}},
 	{name: "emulate-back", made: "cp1 cp2 cp3|w1", file: "cp1 cp2 cp3|w1", then: []string{"emulate v1.36.3-as-1.35 v1.35.2"}},
@@ -97,10 +100,10 @@ func versioned(c *model.Cluster, w model.Cluster, words []string) {
 			w.Edit(cp, func(h *model.Host) { h.Components[model.Etcd].Version = words[1] })
 		}
 		*c = upgrade.Behind(*c, w)
-	case "skipping": // 1.36 follows, for which one kubelet is too old
+	case "skipping": // another minor version follows, which allows kubelets that are two behind the desired ones
 		edit(func(h *model.Host) { h.Components[model.Kubelet].Version = words[2] })
 		for _, node := range w.IDs() {
-			w.Edit(node, func(h *model.Host) { h.OldestKubelet = 33 })
+			w.Edit(node, func(h *model.Host) { h.OldestKubelet = release.Minor(h.Components[model.Kubelet].Version) - 2 })
 		}
 	case "leads":
 		c.Leader = id

@@ -52,7 +52,7 @@ func New(o precond.Host, c model.Cluster, have *model.Host, set []model.Componen
 	case len(s.pods) == 0:
 	case set[0] == model.Etcd:
 		s.why += "; the API server on the same host restarts with it"
-	case set[0] == model.APIServer:
+	case s.pausesKubelet():
 		s.why += "; the kubelet restarts with it"
 	default:
 		s.why, s.rolls = s.why+"; its static pods restart with it", true

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
@@ -65,6 +66,11 @@ func restartingPods(have, want *model.Host, set []model.Component) (out []model.
 	// A running kubelet tries the new pod while the old one is still terminating, and then not again for 10 to 15 s.
 	if set[0] == model.APIServer && precond.ChangesMinor(have, want, model.APIServer) && have.Components[model.APIServer].Pod {
 		return []model.Component{model.APIServer}
+	}
+	// That restart leaves the kubelet waiting for the API for a while. An old one never replaces a static pod whose manifest changes
+	// before it has listed its pods (kubernetes/kubernetes#116880).
+	if IsController(set[0]) && !release.RecreatedStaticPods.In(have.Components[model.Kubelet].Version) {
+		return lists.Where(set, func(v model.Component) bool { return have.Components[v].Pod && precond.ChangesMinor(have, want, v) })
 	}
 	if !slices.Contains(set, model.Kubelet) || !precond.ChangesMinor(have, want, model.Kubelet) {
 		return nil
