@@ -24,6 +24,10 @@ var elected = []model.Component{model.ControllerManager, model.Scheduler}
 // retryTime is enough for a standby to read its Lease again, with the default retry period and the most jitter.
 const retryTime = 5 * time.Second
 
+// clientCATime is client-go's longest back-off. A scheduler that has started while its API server was down denies every client until
+// it retries and loads the client CA, and cannot lead until then either.
+const clientCATime = time.Minute
+
 func electionName(component model.Component) string { return path.Join("election", component.String()) }
 
 // electionProbes check that the controller managers and schedulers of the stage lead, or could take over. The engine starts those that
@@ -63,34 +67,43 @@ func (c *Checker) tryElection(ctx context.Context, ob *observe.Observation, id m
 	defer client.CloseIdleConnections()
 	address := net.JoinHostPort(layout.Loopback, ob.Goal.Layout.Ports(component)[0])
 
-	problem, err := known.check(ctx, func() (metrics, error) { return readMetrics(ctx, client, address) })
+	read := func() (metrics, error) { return readMetrics(ctx, client, address) }
+	return c.judgeElection(ctx, id, component, known, before, read), nil
+}
+
+func (c *Checker) judgeElection(ctx context.Context, id model.HostID, component model.Component, known *candidate, before bool,
+	read func() (metrics, error)) results {
+	problem, err := known.check(ctx, read)
 	inconclusive := err != nil || (problem != "" && !known.failing)
 	switch {
 	case before && inconclusive: // many hand-written units serve no metrics, or elect no leader
-		return nil, nil
+		return nil
+	case errors.Is(err, errNotAuthorized) && time.Since(known.deniedSince) < min(clientCATime, c.Timeout/2):
+		problem = "it denies access to its metrics, as it does until it has reached the API server"
 	case errors.Is(err, errNotAuthorized): // it may trust other clients than the API server does
 		if !known.unreadable {
 			c.Engine.Say("warning: %s: could not check whether %s could lead: access to its metrics is now denied", id, component)
 		}
 		known.unreadable = true
-		return nil, nil
+		return nil
 	case err != nil:
 		problem = "its metrics could not be read: " + err.Error()
 	}
-	return results{electionName(component): problem}, nil
+	return results{electionName(component): problem}
 }
 
 // candidate is what earlier checks have seen of one controller manager or scheduler.
 type candidate struct {
-	last       metrics
-	failing    bool
-	unreadable bool // the operator has been told
+	last        metrics
+	failing     bool
+	deniedSince time.Time // the first denial since its metrics were last read
+	unreadable  bool      // the operator has been told
 }
 
 // check returns why a process could not become the leader, or "". Apart from renewing watches, a standby only reads its Lease. So if
 // any of its reads have failed since the last check, the next ones tell whether that is over.
 func (c *candidate) check(ctx context.Context, read func() (metrics, error)) (problem string, _ error) {
-	first, err := read()
+	first, err := c.sample(read)
 	if err != nil {
 		return "", err
 	}
@@ -108,7 +121,7 @@ func (c *candidate) check(ctx context.Context, read func() (metrics, error)) (pr
 	}
 
 	for end := time.Now().Add(retryTime); time.Now().Before(end) && wait.Sleep(ctx, 300*time.Millisecond); {
-		now, err := read()
+		now, err := c.sample(read)
 		if err != nil {
 			return "", err
 		}
@@ -124,6 +137,18 @@ func (c *candidate) check(ctx context.Context, read func() (metrics, error)) (pr
 	}
 	c.failing = false
 	return "", ctx.Err()
+}
+
+// sample reads the metrics, and notes since when access to them has been denied.
+func (c *candidate) sample(read func() (metrics, error)) (metrics, error) {
+	m, err := read()
+	switch {
+	case err == nil:
+		c.deniedSince = time.Time{}
+	case errors.Is(err, errNotAuthorized) && c.deniedSince.IsZero():
+		c.deniedSince = time.Now()
+	}
+	return m, err
 }
 
 // newFailure describes how a read has failed between two samples.

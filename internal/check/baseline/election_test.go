@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/engine"
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
@@ -81,4 +83,34 @@ func TestRenewedWatchDoesNotClearAFailingStandby(t *testing.T) {
 			t.Errorf("after the repair: %s", problem)
 		}
 	})
+}
+
+func TestDenialIsWaitedForBeforeItIsReported(t *testing.T) {
+	for name, tc := range map[string]struct {
+		deniesFor, timeout, waits time.Duration
+		warnings                  int
+	}{
+		"a scheduler that is starting": {20 * time.Second, Timeout, 20 * time.Second, 0},
+		"another client CA":            {time.Hour, Timeout, clientCATime, 1},
+		"a short timeout":              {time.Hour, 30 * time.Second, 15 * time.Second, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			warnings := 0
+			c := &Checker{Timeout: tc.timeout, Engine: &engine.Engine{Events: func(engine.Event) { warnings++ }}}
+			known, begun := new(candidate), time.Now()
+			read := func() (metrics, error) {
+				if time.Since(begun) < tc.deniesFor {
+					return metrics{}, errNotAuthorized
+				}
+				return metrics{leads: true}, nil
+			}
+
+			for len(c.judgeElection(t.Context(), "cp1", model.Scheduler, known, false, read).problems("cp1")) > 0 {
+				time.Sleep(pollEvery)
+			}
+			if waited := time.Since(begun); waited != tc.waits || warnings != tc.warnings {
+				t.Errorf("%s: waited for %s, with %d warnings", name, waited, warnings)
+			}
+		})
+	}
 }

@@ -60,7 +60,7 @@ func TestAbandonedRequestsLeaveNoConnection(t *testing.T) {
 	}
 }
 
-func TestHandshakeUsesP384OnlyIfTheServerInsists(t *testing.T) {
+func TestTLS13UsesP384OnlyIfTheServerInsists(t *testing.T) {
 	for want, supported := range map[tls.CurveID][]tls.CurveID{
 		tls.X25519MLKEM768: nil,
 		tls.X25519:         {tls.X25519, tls.CurveP256, tls.CurveP384, tls.CurveP521},
