@@ -79,7 +79,7 @@ func (c *Checker) judgeElection(ctx context.Context, id model.HostID, component 
 	case before && inconclusive: // many hand-written units serve no metrics, or elect no leader
 		return nil
 	case errors.Is(err, errNotAuthorized) && time.Since(known.deniedSince) < min(clientCATime, c.Timeout/2):
-		problem = "it denies access to its metrics, as it does until it has reached the API server"
+		problem = "it denies access to its metrics; it may not have reached the API server yet"
 	case errors.Is(err, errNotAuthorized): // it may trust other clients than the API server does
 		if !known.unreadable {
 			c.Engine.Say("warning: %s: could not check whether %s could lead: access to its metrics is now denied", id, component)

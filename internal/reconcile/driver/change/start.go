@@ -66,6 +66,16 @@ func HastenKubelet(ctx context.Context, e remote.Env, r Request) (err error) {
 	return err
 }
 
+// KubeletMayIgnore reports whether the kubelet might never start the pod of a controller's next minor version. It has just
+// restarted with the API server, and an old kubelet never replaces a static pod whose manifest changes before it has listed its pods
+// (kubernetes/kubernetes#116880).
+func KubeletMayIgnore(have, want *model.Host, v model.Component) bool {
+	is := have.Components[v]
+	isController := v == model.ControllerManager || v == model.Scheduler
+	upgrades := is.Version != "" && release.Minor(is.Version) < release.Minor(want.Components[v].Version)
+	return isController && is.Pod && upgrades && !release.RecreatedStaticPods.In(have.Components[model.Kubelet].Version)
+}
+
 // RestartWithPods restarts the kubelet together with its static pods, and stops clients before their servers. It completes even if
 // quorate is killed.
 func RestartWithPods(ctx context.Context, e remote.Env, r Request) error {

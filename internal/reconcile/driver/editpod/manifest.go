@@ -77,7 +77,8 @@ func editManifest(ctx context.Context, e remote.Env, r change.Request, h *goal.H
 	// A kubelet that has not reached its API server since it started never releases a terminated static pod, and starts no other pod of
 	// that name. After the restart, it must have run for a second to count as up.
 	again := ""
-	if !e.Have.Hosts[e.ID()].Ready.Is(true) && len(r.Pods) == 0 {
+	mayIgnore := !have.Ready.Is(true) || change.KubeletMayIgnore(have, r.Want, v)
+	if mayIgnore && len(r.Pods) == 0 {
 		again = e.Goal.Layout.Service(model.Kubelet)
 	}
 	_, err = remote.Sh(ctx, e, "restore the manifest", `rm -f "$1"; [ -z "$2" ] || { systemctl restart "$2"; sleep 1; }`, aside, again)

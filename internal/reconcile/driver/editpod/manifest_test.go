@@ -14,6 +14,7 @@ import (
 	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
+	"quorate.dev/quorate/internal/reconcile/remote/remotetest"
 )
 
 // An adopted manifest that quorate moved aside is restored unchanged, except for the flags in the file. If there is none, kubeadm writes
@@ -90,5 +91,33 @@ func comesBackFrom(t *testing.T, aside string) {
 	}
 	if got, _ := h.ReadFile(t.Context(), at.Kubelet.Manifests+"/kube-apiserver.yaml"); string(got) != manifest {
 		t.Errorf("what came back:\n%s", got)
+	}
+}
+
+func TestOldKubeletRestartsForAnUpgradedController(t *testing.T) {
+	const manifest = "kind: Pod\nspec:\n  containers:\n  - command:\n    - kube-scheduler\n"
+	for name, tc := range map[string]struct {
+		kubelet, from, to string
+		restarts          bool
+	}{
+		"a minor upgrade": {"v1.23.6", "v1.23.6", "v1.24.3", true},
+		"a patch release": {"v1.23.6", "v1.23.6", "v1.23.17", false},
+		"a rollback":      {"v1.23.6", "v1.24.3", "v1.23.6", false},
+		"a newer kubelet": {"v1.27.16", "v1.27.16", "v1.28.15", false},
+	} {
+		e, scripts := remotetest.Recording()
+		e.Have.Edit("cp1", func(h *model.Host) {
+			h.Ready, h.Components[model.Kubelet].Version = model.Is(true), tc.kubelet
+			h.Components[model.Scheduler] = model.ComponentState{Pod: true, Version: tc.from}
+		})
+		want := &model.Host{}
+		want.Components[model.Scheduler].Version = tc.to
+		pod := service.MadeService("kube-scheduler", service.AdoptedPods{StaticPods: service.Pods(e.Goal.Layout)}, service.Made{}, nil)
+		e.Host.(*hosttest.Fake).Put(pod.Path(), manifest)
+
+		_, err := editManifest(t.Context(), e, change.Request{Want: want}, nil, model.Scheduler, &pod)
+		if restarts := indexOf(*scripts, "kubelet") >= 0; err != nil || restarts != tc.restarts {
+			t.Errorf("%s: %v; scripts: %q", name, err, *scripts)
+		}
 	}
 }

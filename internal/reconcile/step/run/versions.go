@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"quorate.dev/quorate/internal/config/release"
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/reconcile/driver/change"
 	"quorate.dev/quorate/internal/reconcile/step/precond"
 	"quorate.dev/quorate/internal/util/lists"
 )
@@ -67,10 +67,10 @@ func restartingPods(have, want *model.Host, set []model.Component) (out []model.
 	if set[0] == model.APIServer && precond.ChangesMinor(have, want, model.APIServer) && have.Components[model.APIServer].Pod {
 		return []model.Component{model.APIServer}
 	}
-	// That restart leaves the kubelet waiting for the API for a while. An old one never replaces a static pod whose manifest changes
-	// before it has listed its pods (kubernetes/kubernetes#116880).
-	if IsController(set[0]) && !release.RecreatedStaticPods.In(have.Components[model.Kubelet].Version) {
-		return lists.Where(set, func(v model.Component) bool { return have.Components[v].Pod && precond.ChangesMinor(have, want, v) })
+	// Only a kubelet that keeps its version may be stopped here. If the step were interrupted, another would be upgraded without a drain.
+	mayBeIgnored := func(v model.Component) bool { return change.KubeletMayIgnore(have, want, v) }
+	if slices.ContainsFunc(set, mayBeIgnored) && precond.Skips(have, want, model.Kubelet) {
+		return lists.Where(set, func(v model.Component) bool { return have.Components[v].Pod })
 	}
 	if !slices.Contains(set, model.Kubelet) || !precond.ChangesMinor(have, want, model.Kubelet) {
 		return nil
