@@ -71,6 +71,7 @@ func testAdoptKubeVIP(t *testing.T, c *cluster) {
 	c.joins(t, "cp2", spec.RoleControlPlane)
 	c.joins(t, "cp3", spec.RoleControlPlane)
 	c.converge(t)
+	c.networked(t, nodes...)
 	c.ageKubeVIPs(t, 350)
 	holder := c.awaitKubeVIP(t, vip, nodes...)
 	renewal := c.applySteps(t)
@@ -85,6 +86,7 @@ func testAdoptKubeVIP(t *testing.T, c *cluster) {
 	c.converge(t)
 	run(t, c.dir, "status", "-f", c.File).says(t, "tolerates the loss of any one host")
 
+	patience *= 2 // one command restarts each API server three times; the fixture restores it
 	r := c.rotate(t, "ca", "kubernetes", "--now", "--restart-pods")
 	t.Log(r.out, r.err)
 	r.want(t, 0).tookEffect(t).says(t, "restart kube-vip")

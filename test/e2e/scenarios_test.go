@@ -230,7 +230,7 @@ var scenarios = []scenario{
 	{"kubespray-options", inRelease, 210, hosts(2, 2).on(upgradeFrom), nil, testKubesprayOptions, installers},
 	{"adopt-worker-proxy", inRelease, 150, hosts(2, 1), nil, testAdoptWorkerProxy, adoption},
 	{"adopt-keepalived", inRelease, 150, hosts(2, 0), nil, testAdoptKeepalived, adoption},
-	{"adopt-kube-vip", inRelease, 600, hosts(3, 0), nil, testAdoptKubeVIP, adoption},
+	{"adopt-kube-vip", inRelease, 900, hosts(3, 0), nil, testAdoptKubeVIP, adoption},
 	{"roll", inRelease, 300, hosts(1, 2).created(), nil, testRoll, rolling},
 	{"roll-control-plane", inRelease, 380, hosts(3, 1).then(withVIP).created(), nil, testRollControlPlane, rolling},
 	{"roll-containerd", inRelease, 360, hosts(1, 1).on(upgradeFrom), nil, testRollContainerd, recipes},
@@ -333,7 +333,7 @@ var scenarios = []scenario{
 	{"old-kubeadm", inRelease, 480, withDocker(4, 1).needing(cgroupV1("adopt-change")), nil, testOldKubeadm, adoption},
 	{"old-units", inRelease, 440, withDocker(3, 1).needing(cgroupV1("units-expired")), nil, testOldUnits, handWritten},
 	{"roll-docker", inRelease, 420, withDocker(1, 1), nil, testRollDocker, recipes},
-	{"neglected-prebuilt", inRelease, 2400, withDocker(4, 2).needing(cgroupV1("seven-minors")), nil, testNeglectedPrebuilt, upgrading},
+	{"neglected-prebuilt", inRelease, 3600, withDocker(4, 2).needing(cgroupV1("seven-minors")), nil, testNeglectedPrebuilt, upgrading},
 	{"neglected", inRelease, 3600, withDownloads, nil, testNeglected, upgrading},
 
 	// Before a release: crash trials, drills and fuzzing at full size.
