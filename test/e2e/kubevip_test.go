@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -90,6 +91,9 @@ func testAdoptKubeVIP(t *testing.T, c *cluster) {
 	r := c.rotate(t, "ca", "kubernetes", "--now", "--restart-pods")
 	t.Log(r.out, r.err)
 	r.want(t, 0).tookEffect(t).says(t, "restart kube-vip")
+	if strings.Contains(r.out+r.err, "the API server could not query it") {
+		t.Error("a kubelet was left out of the checks")
+	}
 	c.nothingToDo(t)
 
 	// A kube-vip that its API server rejects keeps running, and only a failover shows it.

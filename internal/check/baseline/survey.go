@@ -111,7 +111,13 @@ func (c *Checker) clusterProbes(ctx context.Context, ob *observe.Observation, ap
 func (c *Checker) nodeProbes(ctx context.Context, ob *observe.Observation, api *kubeapi.Client, b *Baseline, before bool) (all []probe) {
 	service := sync.OnceValues(func() (string, error) { return dnsService(ctx, api.Raw) })
 	for _, id := range lists.Without(clients(ob, b.Hosts), b.Leaving) {
-		settings := sync.OnceValues(func() (*kubeapi.KubeletDNS, error) { return kubeapi.ReadKubeletDNS(ctx, api.Raw, string(id)) })
+		settings := sync.OnceValues(func() (*kubeapi.KubeletDNS, error) {
+			own, err := kubeapi.ReadKubeletDNS(ctx, api.Raw, string(id))
+			if err != nil && before { // an API server drops the first connection for which it loads a renewed client certificate
+				return kubeapi.ReadKubeletDNS(ctx, api.Raw, string(id))
+			}
+			return own, err
+		})
 		kubelet := probe{name: kubeletName, host: id, needsPods: true, announces: true, run: func() (results, error) {
 			_, err := settings()
 			return kubeletResults(err), nil
