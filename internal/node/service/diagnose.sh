@@ -15,18 +15,26 @@ diagnose_unit() {
 	fi
 }
 
+# sync_error NAME: prints why the kubelet cannot start a static pod, unless the pod itself fails. Its log is then from an earlier run.
+# Only a static pod has a UID without hyphens. The second pattern is for kubelets before 1.21. Needs workloads.sh.
+sync_error() {
+	own_pids "$1" >/dev/null || journalctl -q -u kubelet --since -1min --no-pager -o cat 2>/dev/null | grep -F 'Error syncing pod' |
+		grep -E "kube-system/$1-[^ ]* podUID=\"?[0-9a-f]{32}|pod [0-9a-f]{32} \(\"$1-" | tail -n 1 | grep -vF CrashLoopBackOff | last_lines
+}
+
 # diagnose_pod NAME CRICTL...: prints the state and the newest log of a static pod, or else the kubelet's messages about it.
 diagnose_pod() {
 	pod=$1
 	shift
 	if [ -n "${dockershim:-}" ]; then
-		docker_logs "$pod" 1 --tail 300 | last_lines | grep . && return
+		docker_logs "$pod" 1 --tail 300 | last_lines | grep . && sync_error "$pod" && return
 		set -- true
 	fi
 	"$@" ps -a --label io.kubernetes.pod.namespace=kube-system --name "^$pod\$" 2>/dev/null | sed 1d | head -n 1
 	f=$(ls -t /var/log/pods/kube-system_"$pod"-*/"$pod"/*.log 2>/dev/null | head -n 1)
 	if [ -n "$f" ]; then
 		tail -n 300 "$f" | cut -d' ' -f4- | last_lines
+		sync_error "$pod"
 	else
 		journalctl -q -u kubelet -n 300 --no-pager -o cat 2>/dev/null | grep -F "$pod" | last_lines
 	fi

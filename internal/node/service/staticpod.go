@@ -115,7 +115,7 @@ func (StaticPods) SetOverridesAside(string) string { return ":" }
 
 // Diagnose prints the container's state and its newest log or, if there is none, the kubelet's messages about it.
 func (k StaticPods) Diagnose(name string) string {
-	find := DockershimFunctions + "AT_MANIFESTS=" + k.Manifests + "\nfind_dockershim " + k.Kubelet + "\n"
+	find := DockershimFunctions + k.workloads() + "find_dockershim " + k.Kubelet + "\n"
 	return find + diagnoseText + "diagnose_pod " + name + " " + k.Crictl
 }
 

@@ -167,3 +167,62 @@ func TestChangedSinceWithinASecond(t *testing.T) {
 		}
 	}
 }
+
+// withCommands runs a script with fake commands, and returns its output.
+func withCommands(t *testing.T, script string, commands map[string]string) string {
+	dir := t.TempDir()
+	for name, text := range commands {
+		testenv.WriteFile(t, filepath.Join(dir, name), "#!/bin/sh\n"+text+"\n", 0o755)
+	}
+
+	cmd := exec.CommandContext(t.Context(), "sh", "-euc", script)
+	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return string(out)
+}
+
+func TestKubeletThatIsStartingIsNotRestarted(t *testing.T) {
+	k := StaticPods{Manifests: t.TempDir(), Crictl: "crictl", Kubelet: "kubelet"}
+	written := time.Now().Add(-time.Hour)
+	testenv.Check(t, os.WriteFile(k.Path("etcd"), nil, 0o600), os.Chtimes(k.Path("etcd"), written, written))
+	young := exec.CommandContext(t.Context(), "sleep", "60")
+	testenv.Start(t, young)
+
+	for name, tc := range map[string]struct {
+		pid      int
+		commands map[string]string
+		want     string
+	}{
+		"starting": {young.Process.Pid, map[string]string{}, ""},
+		"running":  {young.Process.Pid, map[string]string{"sed": "seq -s ' ' 19 -1 0"}, "restart kubelet\n"}, // it started at boot
+		"stopped":  {0, map[string]string{}, "restart kubelet\n"},
+	} {
+		tc.commands["pidof"] = "exit 1"
+		tc.commands["systemctl"] = fmt.Sprintf(`if [ "$1" = show ]; then echo MainPID=%d; else echo "$*"; fi`, tc.pid)
+		if got := withCommands(t, k.Apply(Service{Name: "etcd"}, Start), tc.commands); got != tc.want {
+			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
+	}
+}
+
+func TestDiagnosisShowsWhyThePodCannotBeCreated(t *testing.T) {
+	const format = `"Error syncing pod, skipping" err=%q pod="kube-system/%s" podUID=%s`
+	uid := strings.Repeat("a7", 16)
+	cannotCreate := fmt.Sprintf(format, "Unit x.slice already exists.", "etcd-cp1", uid)
+	crashes := fmt.Sprintf(format, "CrashLoopBackOff", "etcd-cp1", uid)
+	ofAJob := fmt.Sprintf(format, "ImagePullBackOff", "etcd-backup-x", "9692aa0e-748e-11e8-8dfa-76d458035df6")
+	const script = "dockershim=docker\ndocker_logs() { echo earlier; }\ndiagnose_pod etcd"
+	for name, tc := range map[string]struct{ pidof, journal, want string }{
+		"not created":    {"exit 1", cannotCreate + "\n" + ofAJob, "earlier\n" + cannotCreate + "\n"},
+		"crashes by now": {"exit 1", cannotCreate + "\n" + crashes, "earlier\n"},
+		"runs by now":    {"echo 4000000", cannotCreate, "earlier\n"},
+	} {
+		commands := map[string]string{"pidof": tc.pidof, "journalctl": "echo '" + tc.journal + "'"}
+		if got := withCommands(t, Workloads+diagnoseText+script, commands); got != tc.want {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}
