@@ -17,9 +17,11 @@ diagnose_unit() {
 
 # sync_error NAME: prints why the kubelet cannot start a static pod, unless the pod itself fails. Its log is then from an earlier run.
 # Only a static pod has a UID without hyphens. The second pattern is for kubelets before 1.21. Needs workloads.sh.
+# The time is left out, so that retries print the same line. A long line loses its middle, because the cause comes last.
 sync_error() {
 	own_pids "$1" >/dev/null || journalctl -q -u kubelet --since -1min --no-pager -o cat 2>/dev/null | grep -F 'Error syncing pod' |
-		grep -E "kube-system/$1-[^ ]* podUID=\"?[0-9a-f]{32}|pod [0-9a-f]{32} \(\"$1-" | tail -n 1 | grep -vF CrashLoopBackOff | last_lines
+		grep -E "kube-system/$1-[^ ]* podUID=\"?[0-9a-f]{32}|pod [0-9a-f]{32} \(\"$1-" | tail -n 1 | grep -vF CrashLoopBackOff |
+		sed -E 's/^[IWE][0-9]{4} [^]]*\] //; s/ podUID=.*//; s/^(.{150}).{6,}(.{340})$/\1 ... \2/'
 }
 
 # diagnose_pod NAME CRICTL...: prints the state and the newest log of a static pod, or else the kubelet's messages about it.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -209,19 +210,19 @@ func TestKubeletThatIsStartingIsNotRestarted(t *testing.T) {
 }
 
 func TestDiagnosisShowsWhyThePodCannotBeCreated(t *testing.T) {
-	const format = `"Error syncing pod, skipping" err=%q pod="kube-system/%s" podUID=%s`
+	const format = `E0110 00:01:57.762345    2650 pod_workers.go:190] "Error syncing pod, skipping" err=%q pod="kube-system/%s" podUID=%s`
 	uid := strings.Repeat("a7", 16)
-	cannotCreate := fmt.Sprintf(format, "Unit x.slice already exists.", "etcd-cp1", uid)
+	cannotCreate := fmt.Sprintf(format, strings.Repeat("property ", 100)+"Unit x.slice already exists.", "etcd-cp1", uid)
 	crashes := fmt.Sprintf(format, "CrashLoopBackOff", "etcd-cp1", uid)
 	ofAJob := fmt.Sprintf(format, "ImagePullBackOff", "etcd-backup-x", "9692aa0e-748e-11e8-8dfa-76d458035df6")
 	const script = "dockershim=docker\ndocker_logs() { echo earlier; }\ndiagnose_pod etcd"
 	for name, tc := range map[string]struct{ pidof, journal, want string }{
-		"not created":    {"exit 1", cannotCreate + "\n" + ofAJob, "earlier\n" + cannotCreate + "\n"},
-		"crashes by now": {"exit 1", cannotCreate + "\n" + crashes, "earlier\n"},
-		"runs by now":    {"echo 4000000", cannotCreate, "earlier\n"},
+		"not created":    {"exit 1", cannotCreate + "\n" + ofAJob, `^earlier\n"Error syncing.{400,480}already exists\." pod="kube-system/etcd-cp1"\n$`},
+		"crashes by now": {"exit 1", cannotCreate + "\n" + crashes, `^earlier\n$`},
+		"runs by now":    {"echo 4000000", cannotCreate, `^earlier\n$`},
 	} {
 		commands := map[string]string{"pidof": tc.pidof, "journalctl": "echo '" + tc.journal + "'"}
-		if got := withCommands(t, Workloads+diagnoseText+script, commands); got != tc.want {
+		if got := withCommands(t, Workloads+diagnoseText+script, commands); !regexp.MustCompile(tc.want).MatchString(got) {
 			t.Errorf("%s: got %q", name, got)
 		}
 	}
