@@ -136,7 +136,9 @@ func (c *cluster) upgradeUntilBlocked(t *testing.T) {
 	report, _ := clients.stop(t)
 
 	// etcd is upgraded under 1.22, which does not retry a read that is in flight when the leader hands over.
-	duringHandover := func(e string) bool { return strings.Contains(e, " read: ") && strings.Contains(e, "etcdserver: leader changed") }
+	duringHandover := func(e string) bool {
+		return strings.Contains(e, " read: ") && strings.Contains(e, "etcdserver: leader changed")
+	}
 	if slices.ContainsFunc(report.Errors, duringHandover) {
 		report.Failures--
 	}
