@@ -146,7 +146,7 @@ func checkHosts(ctx context.Context, hosts map[model.HostID]host.Host, ob *obser
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	left, err := checkCertsInUse(ob, keys)
+	left, err := checkCertsInUse(ctx, hosts, ob, keys)
 	if err != nil {
 		return nil, err
 	}

@@ -1,23 +1,36 @@
 package rotate
 
 import (
+	"context"
+	"crypto/x509"
 	"fmt"
+	"maps"
 	"slices"
+	"time"
 
 	"quorate.dev/quorate/internal/model"
+	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/pki/inventory"
 	"quorate.dev/quorate/internal/reconcile/observe"
+	"quorate.dev/quorate/internal/reconcile/step/certs"
 	"quorate.dev/quorate/internal/util/lists"
 	"quorate.dev/quorate/internal/util/plain"
 )
 
 // checkCertsInUse finds the certificates that a rotation of these CAs would not reissue. It refuses those of adopted units, and returns
 // notes on the others.
-func checkCertsInUse(ob *observe.Observation, keys []model.Key) (notes []string, _ error) {
+func checkCertsInUse(ctx context.Context, via map[model.HostID]host.Host, ob *observe.Observation,
+	keys []model.Key) (notes []string, _ error) {
 	var hosts, restarts lists.Groups[string, string]
 	for _, id := range ob.LoggedIn() {
 		inv, h := ob.Facts[id].Inventory, ob.Goal.Host(id)
+		clients, err := etcdClients(ctx, via[id], ob, id, keys)
+		if err != nil {
+			return nil, err
+		}
+		left := func(s inventory.Service) []string { return lists.Without(notReissued(ob, id, keys, s), clients) }
+
 		for _, c := range inventory.Core {
 			if !ob.Goal.HasUnitCerts(h) || h.Services[c] == nil {
 				continue
@@ -25,7 +38,7 @@ func checkCertsInUse(ob *observe.Observation, keys []model.Key) (notes []string,
 			if is := ob.Facts[id].Services[c]; c != model.Etcd && is.Up && is.Read == "" && len(is.Argv) == 0 {
 				return nil, RefusedError(unreadFlags(c, id))
 			}
-			if paths := notReissued(ob, id, keys, inv.Components[c]); len(paths) > 0 {
+			if paths := left(inv.Components[c]); len(paths) > 0 {
 				return nil, RefusedError(fmt.Sprintf("a component on %s uses %s, which has a certificate from the old CA that quorate would not "+
 					"reissue; if it is a kubeconfig or has a separate key file, add it to spec.adopted.certificates; if it is no longer used, "+
 					"delete it", id, paths[0]))
@@ -33,12 +46,12 @@ func checkCertsInUse(ob *observe.Observation, keys []model.Key) (notes []string,
 		}
 
 		for _, s := range inv.Services() {
-			for _, path := range notReissued(ob, id, keys, s) {
+			for _, path := range left(s) {
 				hosts.Add(path+", which "+plain.Line(s.String())+" uses", string(id))
 			}
 		}
 		for _, s := range inv.Others {
-			reissued := lists.Without(lists.Map(issuedBy(ob, keys, s), plain.Line), notReissued(ob, id, keys, s))
+			reissued := lists.Without(lists.Map(issuedBy(ob, keys, s), plain.Line), left(s))
 			if s.IsUnit() && len(reissued) > 0 {
 				restarts.Add(plain.Line(s.Name), string(id))
 			}
@@ -56,6 +69,19 @@ func checkCertsInUse(ob *observe.Observation, keys []model.Key) (notes []string,
 	return notes, nil
 }
 
+// etcdClients returns the paths of the certificates that the rotation reissues because they are in the directory of etcd's CA.
+func etcdClients(ctx context.Context, from host.Runner, ob *observe.Observation, id model.HostID, keys []model.Key) ([]string, error) {
+	if !slices.Contains(keys, model.EtcdCA) {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+
+	fromOldCA := func(c *x509.Certificate) bool { return isIssuedBy(ob.Shared.EtcdCA, pki.PEM(c)) }
+	found, err := certs.FindEtcdClients(ctx, from, ob.Goal.Layout.PKI, ob.Goal.Host(id), ob.Facts[id].Files, fromOldCA)
+	return lists.Map(slices.Collect(maps.Keys(found.Keys)), plain.Line), err
+}
+
 // notReissued returns the paths of a service's certificates from these CAs that quorate does not manage.
 func notReissued(ob *observe.Observation, id model.HostID, keys []model.Key, s inventory.Service) []string {
 	kubelet := ob.Facts[id].Inventory.Kubelet(ob.Goal.Layout.Kubelet)
@@ -71,13 +97,15 @@ func notReissued(ob *observe.Observation, id model.HostID, keys []model.Key, s i
 // issuedBy returns the paths of a service's certificates from these CAs, other than for bootstrapping.
 func issuedBy(ob *observe.Observation, keys []model.Key, s inventory.Service) (paths []string) {
 	for _, cred := range s.Credentials {
-		isIssuer := func(k model.Key) bool {
-			is, err := pki.Inspect(cred.PEM, ob.Shared.Of(k).Cert)
-			return err == nil && is.IssuedByUs
-		}
+		isIssuer := func(k model.Key) bool { return isIssuedBy(ob.Shared.Of(k), cred.PEM) }
 		if !cred.ForBootstrap && slices.ContainsFunc(keys, isIssuer) {
 			paths = lists.Add(paths, cred.Path)
 		}
 	}
 	return paths
+}
+
+func isIssuedBy(ca pki.Signer, cert []byte) bool {
+	is, err := pki.Inspect(cert, ca.Cert)
+	return err == nil && is.IssuedByUs
 }

@@ -1,6 +1,7 @@
 package clone
 
 import (
+	"crypto/x509"
 	"encoding/base64"
 	"fmt"
 	"maps"
@@ -73,12 +74,12 @@ func CertificateIn(text []byte) []byte {
 }
 
 // ReplacedPairs finds the certificates among some files that have not expired, whose key is in another of the files, and whose CA a
-// rotation has replaced. It returns them in the form that Renewed takes. Of several copies, only the first by name counts.
-func ReplacedPairs(found map[string]File, ca pki.Signer, now time.Time) map[string]string {
+// rotation replaces. It returns them in the form that Renewed takes. Of several copies, only the first by name counts.
+func ReplacedPairs(found map[string]File, fromOldCA func(*x509.Certificate) bool, now time.Time) map[string]string {
 	all := slices.Sorted(maps.Keys(found))
 	leaves := lists.Where(all, func(at string) bool {
 		c, err := pki.First(found[at].Text)
-		return err == nil && !pki.IsCA(c) && ca.Replaced(c) && now.Before(c.NotAfter) && !pki.HasKey(found[at].Text)
+		return err == nil && !pki.IsCA(c) && fromOldCA(c) && now.Before(c.NotAfter) && !pki.HasKey(found[at].Text)
 	})
 	texts := lists.Map(leaves, func(at string) []byte { return found[at].Text })
 	pairs := map[string]string{}

@@ -88,7 +88,7 @@ func TestRenewedInRotation(t *testing.T) {
 		if shared, err = shared.AdvanceCA(model.KubernetesCA, g, 0, now); err != nil {
 			t.Fatal(err)
 		}
-		files, err := Renewed(found, ReplacedPairs(found, shared.EtcdCA, now), shared, now)
+		files, err := Renewed(found, ReplacedPairs(found, shared.EtcdCA.Replaced, now), shared, now)
 		if err != nil || len(files) != 2*model.Ordinal(g > 1) {
 			t.Fatalf("generation %d: %d files, %v", g, len(files), err)
 		}
@@ -103,7 +103,7 @@ func TestRenewedInRotation(t *testing.T) {
 			t.Errorf("generation %d: %v %s", g, err, pki.Explain(is, want("admin", "10.0.0.11"), now))
 		}
 	}
-	if pairs := ReplacedPairs(found, shared.CA, now.AddDate(2, 0, 0)); len(pairs) > 0 {
+	if pairs := ReplacedPairs(found, shared.CA.Replaced, now.AddDate(2, 0, 0)); len(pairs) > 0 {
 		t.Errorf("expired certificates would be revived: %v", pairs)
 	}
 }

@@ -1,22 +1,16 @@
 package certs
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
-	"time"
 
-	backup "quorate.dev/quorate/internal/backup/files"
 	"quorate.dev/quorate/internal/model"
-	"quorate.dev/quorate/internal/node/host"
 	"quorate.dev/quorate/internal/pki"
 	"quorate.dev/quorate/internal/reconcile/goal"
 	"quorate.dev/quorate/internal/reconcile/remote"
 	"quorate.dev/quorate/internal/render/addon"
 	"quorate.dev/quorate/internal/render/clone"
-	"quorate.dev/quorate/internal/util/lists"
 )
 
 // reissuedUnchanged reports whether a certificate is reissued with its own names and lifetime. The client certificate for an adopted etcd
@@ -67,38 +61,4 @@ func checkWorkerCerts(keys pki.Shared, h *goal.Host, found map[string]clone.File
 		}
 	}
 	return nil
-}
-
-const listPEMsScript = `find -H "$1" -maxdepth 1 -type f -size -64k -exec grep -lF -e '-----BEGIN ' {} +`
-
-// reissueEtcdClients reissues the other certificates in the directory of an adopted etcd unit's CA, when that is being replaced. etcdctl
-// and backup jobs use them, and installers copy them to other hosts. They are not observed, so this must precede the host's own
-// certificates: an interrupted step is then repeated.
-func reissueEtcdClients(ctx context.Context, e remote.Env, h *goal.Host) error {
-	ca, at := e.Shared.EtcdCA, e.Goal.Layout.PKI
-	switches := slices.ContainsFunc(h.Certs, func(c pki.Cert) bool {
-		is, _ := pki.First(e.Files[c.Path]) // Replaced accepts nil
-		return reissuedUnchanged(e, c) && ca.Replaced(is)
-	})
-	if !switches || !h.Node.ControlPlane && !h.Node.Etcd {
-		return nil
-	}
-	listed, err := remote.Sh(ctx, e, "list etcd's certificates", listPEMsScript, at.EtcdDir())
-	if err != nil {
-		return err
-	}
-	paths := lists.Without(strings.Split(listed, "\n"), pki.SharedPaths(at))
-	for _, c := range h.Certs {
-		paths = lists.Without(paths, []string{c.Path, c.KeyPath})
-	}
-	const most = 10000 // some installers issue one for every node
-	tree, err := backup.Gather(ctx, e.Host, paths, backup.Limit{Files: most, Bytes: most << 12})
-	if err != nil {
-		return err
-	}
-	files, err := clone.Renewed(tree.Files, clone.ReplacedPairs(tree.Files, ca, time.Now()), *e.Shared, time.Now())
-	if err != nil {
-		return host.Errorf(e.Host.Name(), "%w", err)
-	}
-	return remote.Write(ctx, e, files)
 }
