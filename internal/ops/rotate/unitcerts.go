@@ -4,9 +4,7 @@ import (
 	"context"
 	"crypto/x509"
 	"fmt"
-	"maps"
 	"slices"
-	"time"
 
 	"quorate.dev/quorate/internal/model"
 	"quorate.dev/quorate/internal/node/host"
@@ -25,12 +23,6 @@ func checkCertsInUse(ctx context.Context, via map[model.HostID]host.Host, ob *ob
 	var hosts, restarts lists.Groups[string, string]
 	for _, id := range ob.LoggedIn() {
 		inv, h := ob.Facts[id].Inventory, ob.Goal.Host(id)
-		clients, err := etcdClients(ctx, via[id], ob, id, keys)
-		if err != nil {
-			return nil, err
-		}
-		left := func(s inventory.Service) []string { return lists.Without(notReissued(ob, id, keys, s), clients) }
-
 		for _, c := range inventory.Core {
 			if !ob.Goal.HasUnitCerts(h) || h.Services[c] == nil {
 				continue
@@ -38,22 +30,29 @@ func checkCertsInUse(ctx context.Context, via map[model.HostID]host.Host, ob *ob
 			if is := ob.Facts[id].Services[c]; c != model.Etcd && is.Up && is.Read == "" && len(is.Argv) == 0 {
 				return nil, RefusedError(unreadFlags(c, id))
 			}
-			if paths := left(inv.Components[c]); len(paths) > 0 {
+			if paths := notReissued(ob, id, keys, inv.Components[c]); len(paths) > 0 {
 				return nil, RefusedError(fmt.Sprintf("a component on %s uses %s, which has a certificate from the old CA that quorate would not "+
 					"reissue; if it is a kubeconfig or has a separate key file, add it to spec.adopted.certificates; if it is no longer used, "+
 					"delete it", id, paths[0]))
 			}
 		}
 
+		clients, err := etcdClients(ctx, via[id], ob, id, keys)
+		if err != nil {
+			return nil, err
+		}
+		isClient := func(cred inventory.Credential) bool { return cred.Key != "" && clients[cred.Path] == cred.Key }
+
 		for _, s := range inv.Services() {
-			for _, path := range left(s) {
+			s.Credentials = slices.DeleteFunc(slices.Clone(s.Credentials), isClient)
+			for _, path := range notReissued(ob, id, keys, s) {
 				hosts.Add(path+", which "+plain.Line(s.String())+" uses", string(id))
 			}
 		}
 		for _, s := range inv.Others {
-			reissued := lists.Without(lists.Map(issuedBy(ob, keys, s), plain.Line), left(s))
-			if s.IsUnit() && len(reissued) > 0 {
-				restarts.Add(plain.Line(s.Name), string(id))
+			managed := lists.Without(lists.Map(issuedBy(ob, keys, s), plain.Line), notReissued(ob, id, keys, s))
+			if s.IsUnit() && len(managed) > 0 || slices.ContainsFunc(s.Credentials, isClient) {
+				restarts.Add(plain.Line(s.String()), string(id))
 			}
 		}
 	}
@@ -69,17 +68,17 @@ func checkCertsInUse(ctx context.Context, via map[model.HostID]host.Host, ob *ob
 	return notes, nil
 }
 
-// etcdClients returns the paths of the certificates that the rotation reissues because they are in the directory of etcd's CA.
-func etcdClients(ctx context.Context, from host.Runner, ob *observe.Observation, id model.HostID, keys []model.Key) ([]string, error) {
-	if !slices.Contains(keys, model.EtcdCA) {
+// etcdClients returns the Keys of certs.EtcdClients, if a service may use one of them.
+func etcdClients(ctx context.Context, from host.Runner, ob *observe.Observation, id model.HostID,
+	keys []model.Key) (map[string]string, error) {
+	usesUnmanaged := func(s inventory.Service) bool { return len(notReissued(ob, id, []model.Key{model.EtcdCA}, s)) > 0 }
+	if !slices.Contains(keys, model.EtcdCA) || !slices.ContainsFunc(ob.Facts[id].Inventory.Services(), usesUnmanaged) {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
 
 	fromOldCA := func(c *x509.Certificate) bool { return isIssuedBy(ob.Shared.EtcdCA, pki.PEM(c)) }
 	found, err := certs.FindEtcdClients(ctx, from, ob.Goal.Layout.PKI, ob.Goal.Host(id), ob.Facts[id].Files, fromOldCA)
-	return lists.Map(slices.Collect(maps.Keys(found.Keys)), plain.Line), err
+	return found.Keys, err
 }
 
 // notReissued returns the paths of a service's certificates from these CAs that quorate does not manage.

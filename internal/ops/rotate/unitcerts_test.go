@@ -22,7 +22,6 @@ import (
 	"quorate.dev/quorate/internal/util/testenv"
 )
 
-// Installers put ETCDCTL_CERT into the environment of etcd's unit, and their backup services use that certificate too.
 func TestCertificatesInEtcdDirectoryCountAsReissued(t *testing.T) {
 	keys, dir, elsewhere := pkitest.Keys(t), t.TempDir(), t.TempDir()
 	keys.EtcdCA = keys.CA
@@ -37,6 +36,8 @@ func TestCertificatesInEtcdDirectoryCountAsReissued(t *testing.T) {
 	link := filepath.Join(dir, "linked.pem")
 	testenv.Check(t, os.Remove(keyless.Key), os.Symlink(linked.Path, link))
 	linked.Path = link
+	otherKey := admin
+	otherKey.Key = outside.Key
 
 	at := layout.Kubeadm()
 	at.PKI.EtcdCA.Cert = filepath.Join(dir, "ca.pem")
@@ -49,20 +50,21 @@ func TestCertificatesInEtcdDirectoryCountAsReissued(t *testing.T) {
 		return strings.Join(notes, "\n"), err
 	}
 
-	for _, cred := range []inventory.Credential{admin, keyless, outside, linked} {
-		reissued := cred.Path == admin.Path
+	for i, cred := range []inventory.Credential{admin, keyless, outside, linked, otherKey} {
+		reissued, uses := i == 0, []inventory.Credential{cred}
 
-		var inv inventory.Inventory
-		inv.Components[model.Etcd].Credentials = []inventory.Credential{member, cred}
-		_, err := check(inv)
-		if refused := err != nil && strings.Contains(err.Error(), "uses "+cred.Path); refused == reissued || reissued && err != nil {
-			t.Errorf("etcd's unit names %s: %v", cred.Path, err)
+		for _, name := range []string{"backup.service", "pod backup.yaml"} {
+			notes, err := check(inventory.Inventory{Others: []inventory.Service{{Name: name, Credentials: uses}}})
+			testenv.Check(t, err)
+			if strings.Contains(notes, "gets a new certificate") != reissued || strings.Contains(notes, "is not reissued") == reissued {
+				t.Errorf("%s uses %s with %s: %s", name, cred.Path, cred.Key, notes)
+			}
 		}
 
-		notes, err := check(inventory.Inventory{Others: []inventory.Service{{Name: "backup.service", Credentials: []inventory.Credential{cred}}}})
-		testenv.Check(t, err)
-		if strings.Contains(notes, "gets a new certificate") != reissued || strings.Contains(notes, "is not reissued") == reissued {
-			t.Errorf("another service uses %s: %s", cred.Path, notes)
+		var inv inventory.Inventory
+		inv.Components[model.Etcd].Credentials = uses
+		if _, err := check(inv); err == nil || !strings.Contains(err.Error(), "uses "+cred.Path) {
+			t.Errorf("etcd itself uses %s, which quorate does not observe: %v", cred.Path, err)
 		}
 	}
 }

@@ -27,16 +27,19 @@ type reference struct{ setting, path string }
 func (g graph) service(unit string) Service {
 	s := Service{Name: unit}
 	visited, bootstrap := map[string]bool{}, map[string]bool{}
+	var named []Credential
+	isEtcd := false
 
 	for queue := []string{unit}; len(queue) > 0; queue = queue[1:] {
 		from := g[queue[0]]
 		s.servers = append(s.servers, from.servers...)
 		for _, cred := range g.credentials(from) {
 			cred.ForBootstrap = bootstrap[from.Path]
-			s.addCredential(cred)
+			named = append(named, cred)
 		}
 
 		for _, ref := range from.refs {
+			isEtcd = isEtcd || peerCertSetting.MatchString(ref.setting)
 			to, ok := g[ref.path]
 			if !ok || visited[ref.path] {
 				continue
@@ -54,6 +57,12 @@ func (g graph) service(unit string) Service {
 			}
 		}
 	}
+
+	for _, cred := range named {
+		if !isEtcd || !cred.forEtcdctl { // installers keep etcdctl's variables in etcd's environment file
+			s.addCredential(cred)
+		}
+	}
 	return s
 }
 
@@ -69,6 +78,8 @@ func (s *Service) addCredential(cred Credential) {
 var (
 	// certSetting leaves out --service-account-key-file, which takes only the public key from a certificate.
 	certSetting = regexp.MustCompile(`cert|crt`)
+	// peerCertSetting is a flag or variable that only etcd has.
+	peerCertSetting = regexp.MustCompile(`^(--?peer-cert-file|etcd_peer_cert_file)$`)
 	// roleWords distinguish the settings for a certificate and its key, as in tlsCertFile and tlsPrivateKeyFile.
 	roleWords = regexp.MustCompile(`certificate|cert|crt|private|key|file|path|[^a-z]`)
 )
@@ -91,7 +102,7 @@ func (g graph) credentials(from source) []Credential {
 
 	for purpose, paths := range certs.All() {
 		for i, path := range paths {
-			cred := Credential{Path: path, PEM: g[path].Certs, InKubeconfig: from.Kubeconfig != nil}
+			cred := Credential{Path: path, PEM: g[path].Certs, InKubeconfig: from.Kubeconfig != nil, forEtcdctl: purpose == "etcdctl"}
 			if len(keys[purpose]) == len(paths) && !g[path].HasKey {
 				cred.Key = keys[purpose][i]
 			}

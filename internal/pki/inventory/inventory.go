@@ -102,6 +102,8 @@ type Credential struct {
 	InKubeconfig bool
 	// ForBootstrap means that the kubelet uses it only if it has no other.
 	ForBootstrap bool
+
+	forEtcdctl bool // ETCDCTL_CERT names it
 }
 
 // Clients are the components that use the API through a kubeconfig, which they read only at startup.

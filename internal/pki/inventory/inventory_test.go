@@ -1,7 +1,10 @@
 package inventory
 
 import (
+	"fmt"
 	"maps"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,6 +51,31 @@ func TestKubeletFollowsItsKubeconfig(t *testing.T) {
 		inv.Components[model.Kubelet].Credentials = []Credential{tc.cred}
 		if got := inv.Kubelet(usual).ClientPEM; got != tc.want {
 			t.Errorf("%+v: %s", tc.cred, got)
+		}
+	}
+}
+
+func TestEtcdDoesNotPresentCertificateOfEtcdctl(t *testing.T) {
+	cert, _, err := pki.UserClient(pkitest.Keys(t), "etcd", nil, time.Hour, time.Now())
+	testenv.Check(t, err)
+	const member, admin = "/ssl/member.pem", "/ssl/admin.pem"
+
+	for _, tc := range []struct {
+		refs []reference
+		want string
+	}{
+		{[]reference{{"etcdctl_cert", admin}, {"etcd_peer_cert_file", member}}, member},
+		{[]reference{{"--peer-cert-file", member}, {"etcdctl_cert_file", admin}}, member},
+		{[]reference{{"etcdctl_cert", member}, {"etcd_peer_cert_file", member}}, member},
+		{[]reference{{"etcdctl_cert", admin}}, admin},
+	} {
+		g := graph{"a.service": {refs: tc.refs}, member: {File: File{Path: member, Certs: cert}}, admin: {File: File{Path: admin, Certs: cert}}}
+		s := g.service("a.service")
+		if len(s.Credentials) != 1 || s.Credentials[0].Path != tc.want {
+			t.Errorf("%v: %d certificates, want only %s", tc.refs, len(s.Credentials), tc.want)
+		}
+		if saved := s.Paths(File.IsRecognized); slices.Contains(saved, admin) != strings.Contains(fmt.Sprint(tc.refs), admin) {
+			t.Errorf("%v: backups would have %v", tc.refs, saved)
 		}
 	}
 }
