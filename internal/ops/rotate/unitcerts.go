@@ -31,8 +31,8 @@ func checkCertsInUse(ctx context.Context, via map[model.HostID]host.Host, ob *ob
 				return nil, RefusedError(unreadFlags(c, id))
 			}
 			if paths := notReissued(ob, id, keys, inv.Components[c]); len(paths) > 0 {
-				return nil, RefusedError(fmt.Sprintf("a component on %s uses %s, which has a certificate from the old CA that quorate would not "+
-					"reissue; if it is a kubeconfig or has a separate key file, add it to spec.adopted.certificates; if it is no longer used, "+
+				return nil, RefusedError(fmt.Sprintf("a component on %s uses %s, which has a certificate from the old CA that quorate does not "+
+					"manage; if it is a kubeconfig or has a separate key file, add it to spec.adopted.certificates; if it is no longer used, "+
 					"delete it", id, paths[0]))
 			}
 		}
@@ -49,7 +49,7 @@ func checkCertsInUse(ctx context.Context, via map[model.HostID]host.Host, ob *ob
 				hosts.Add(path+", which "+plain.Line(s.String())+" uses", string(id))
 			}
 		}
-		for _, s := range inv.Others {
+		for _, s := range append(slices.Clone(inv.Others), inv.Components[model.Containerd]) {
 			managed := lists.Without(lists.Map(issuedBy(ob, keys, s), plain.Line), notReissued(ob, id, keys, s))
 			if s.IsUnit() && len(managed) > 0 || slices.ContainsFunc(s.Credentials, isClient) {
 				restarts.Add(plain.Line(s.String()), string(id))

@@ -53,8 +53,12 @@ func TestCertificatesInEtcdDirectoryCountAsReissued(t *testing.T) {
 	for i, cred := range []inventory.Credential{admin, keyless, outside, linked, otherKey} {
 		reissued, uses := i == 0, []inventory.Credential{cred}
 
-		for _, name := range []string{"backup.service", "pod backup.yaml"} {
-			notes, err := check(inventory.Inventory{Others: []inventory.Service{{Name: name, Credentials: uses}}})
+		for name, inv := range map[string]inventory.Inventory{
+			"a unit":       {Others: []inventory.Service{{Name: "backup.service", Credentials: uses}}},
+			"a static pod": {Others: []inventory.Service{{Name: "pod backup.yaml", Credentials: uses}}},
+			"containerd":   {Components: [model.NumComponents]inventory.Service{model.Containerd: {Name: "containerd.service", Credentials: uses}}},
+		} {
+			notes, err := check(inv)
 			testenv.Check(t, err)
 			if strings.Contains(notes, "gets a new certificate") != reissued || strings.Contains(notes, "is not reissued") == reissued {
 				t.Errorf("%s uses %s with %s: %s", name, cred.Path, cred.Key, notes)
