@@ -18,10 +18,10 @@ import (
 func testRenewalStopsAtALoss(t *testing.T, c *cluster) {
 	const scheduler, kubelet = "/etc/kubernetes/kube-scheduler.kubeconfig", "/etc/kubernetes/kubelet.kubeconfig"
 	c.foreign(t, "binary.sh")
-	expireServingCert := c.selfSignScheduler(t)
+	serveUntil := c.selfSignScheduler(t)
 	c.schedulesPod(t, "before")
 	c.adoptInto(t)
-	expireServingCert()
+	serveUntil(time.Now().Add(-time.Hour))
 
 	ca := c.authority(t, "cp1", "/etc/kubernetes/cert/ca", ".pem", "-key.pem")
 	c.makeDue(t, ca, map[string][]string{"cp1": {scheduler}, "w1": {kubelet}})
@@ -35,13 +35,14 @@ func testRenewalStopsAtALoss(t *testing.T, c *cluster) {
 	}
 
 	c.on(t, "cp1", `sed -i s/127.0.0.1:8444/127.0.0.1:8443/ "$1" && systemctl restart kube-scheduler`, scheduler)
-	c.smoothly(t, "apply")
+	c.smoothly(t, "apply").says(t, "the certificate serving.pem expired", "and apply does not renew it")
+	serveUntil(time.Now().AddDate(1, 0, 0))
 	c.nothingToDo(t)
 	c.schedulesPod(t, "after")
 }
 
-// selfSignScheduler gives the scheduler on cp1 a self-signed serving certificate. The result replaces that with an expired one.
-func (c *cluster) selfSignScheduler(t *testing.T) (expire func()) {
+// selfSignScheduler gives the scheduler on cp1 a self-signed serving certificate. The result reissues it with another expiry time.
+func (c *cluster) selfSignScheduler(t *testing.T) (reissue func(notAfter time.Time)) {
 	t.Helper()
 	const certFile, keyFile = "/etc/kubernetes/cert/serving.pem", "/etc/kubernetes/cert/serving-key.pem"
 	key := pkitest.NewKey(t)
@@ -55,5 +56,5 @@ func (c *cluster) selfSignScheduler(t *testing.T) (expire func()) {
 	c.on(t, "cp1", `sed -i "s|--leader-elect=true|& --tls-cert-file=$1 --tls-private-key-file=$2|" /etc/systemd/system/kube-scheduler.service &&
 		systemctl daemon-reload && systemctl restart kube-scheduler`, certFile, keyFile)
 
-	return func() { validUntil(time.Now().Add(-time.Hour)) }
+	return validUntil
 }
