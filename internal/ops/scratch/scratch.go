@@ -93,7 +93,12 @@ func (s *Server) Serve(ctx context.Context, binaries []artifact.File, snapshot s
 	if err != nil {
 		return nil, err
 	}
-	api, port, err := s.prepare()
+	port, release, err := reservePort()
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	api, err := s.prepare(port)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +106,7 @@ func (s *Server) Serve(ctx context.Context, binaries []artifact.File, snapshot s
 		s.ended <- s.run(ctx, binaries[1], nil, "--data-dir=data", "--listen-client-urls="+client, "--advertise-client-urls="+client,
 			"--listen-peer-urls="+peer, "--quota-backend-bytes=-1")
 	}()
-	flags = append(flags, "--etcd-servers="+client, "--bind-address="+layout.Loopback, "--secure-port="+port,
+	flags = append(flags, "--etcd-servers="+client, "--bind-address="+layout.Loopback, "--secure-port="+strconv.Itoa(port),
 		"--endpoint-reconciler-type=none",
 		"--tls-cert-file=own.pem", "--tls-private-key-file=own.pem", "--client-ca-file=own.pem", "--anonymous-auth=false",
 		"--service-account-issuer=rehearsal", "--service-account-key-file=tokens.pem", "--service-account-signing-key-file=tokens.pem",
@@ -135,29 +140,26 @@ func (s *Server) Etcd() (*clientv3.Client, error) {
 }
 
 // prepare writes the API server's files, with one certificate for itself and its client.
-func (s *Server) prepare() (api *kubeapi.Client, port string, err error) {
+func (s *Server) prepare(port int) (*kubeapi.Client, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	own := &x509.Certificate{Subject: pkix.Name{CommonName: "rehearsal", Organization: []string{"system:masters"}},
 		DNSNames: []string{"rehearsal"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour)}
 	cert, errCert := x509.CreateCertificate(rand.Reader, own, own, key.Public(), key)
 	private, errKey := x509.MarshalECPrivateKey(key)
-	free, errPort := net.Listen("tcp", layout.Loopback+":0")
-	if err := cmp.Or(errCert, errKey, errPort); err != nil {
-		return nil, "", err
+	if err := cmp.Or(errCert, errKey); err != nil {
+		return nil, err
 	}
-	defer free.Close()
 	cert = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
 	private = pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: private})
 	for name, text := range map[string][]byte{"own.pem": slices.Concat(cert, private), "tokens.pem": private,
 		"egress.yaml": []byte(noEgress)} {
 		if err := os.WriteFile(filepath.Join(s.Dir, name), text, 0o600); err != nil {
-			return nil, "", err
+			return nil, err
 		}
 	}
-	api, err = kubeapi.Connect(host.Local("this machine"), free.Addr().String(), "rehearsal",
+	return kubeapi.Connect(host.Local("this machine"), net.JoinHostPort(layout.Loopback, strconv.Itoa(port)), "rehearsal",
 		kubeapi.Credentials{CA: cert, Cert: cert, Key: private})
-	return api, strconv.Itoa(free.Addr().(*net.TCPAddr).Port), err
 }
