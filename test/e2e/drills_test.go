@@ -167,10 +167,10 @@ func testDrillTimeouts(t *testing.T, c *cluster) {
 	}
 }
 
-// testDrillKilled kills quorate 100 times. It uses several small labs in parallel, because most of a run is spent waiting for a host to
-// undo its fault.
+// testDrillKilled kills quorate 100 times. It uses two small labs in parallel, because most of a run is spent waiting for a host to
+// undo its fault. More would overload two cores, and a drill refuses to start while requests are slow.
 func testDrillKilled(t *testing.T, _ *cluster) {
-	const labs, runs = 4, 25
+	const labs, runs = 2, 50
 	clusters, seed := make([]*cluster, labs), testenv.Seed(t)
 	for i := range clusters {
 		clusters[i] = newCluster(t, fmt.Sprint("killed", i), 1, 1)
